@@ -1,5 +1,6 @@
 // Taking a node over as it is: a pool from flags and from what the machine shows, without any cloud call.
 
+import { capabilitiesOf } from "#core/platforms.ts";
 import type { Ip } from "#core/address/address.ts";
 import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
 import { type PoolRequest, settingsOf } from "./goal.ts";
@@ -137,7 +138,7 @@ function warningsOf(request: AdoptionRequest, pool: PoolFile): readonly string[]
     warnings.push(
       "no default route: nothing is known of a primary NIC; name it with --primary-nic if there is one",
     );
-  if (request.platform === "volcengine" && pool.secondaryNICs.length === 0)
+  if (capabilitiesOf(request.platform).secondaryNics && pool.secondaryNICs.length === 0)
     warnings.push(
       "no secondary NIC without address is here: attach the ENIs by hand before packets can come in (docs/volcengine.md)",
     );
@@ -151,7 +152,7 @@ function secondaryNics(
   primaryNic: string,
 ): readonly string[] {
   if (existing !== undefined && existing.secondaryNICs.length > 0) return existing.secondaryNICs;
-  if (platform !== "volcengine") return [];
+  if (!capabilitiesOf(platform).secondaryNics) return [];
   return links.filter(
     (link) =>
       cardName.test(link) &&

@@ -1,5 +1,6 @@
 // What a cloud is to provisioning: rules that decide (pure), and access that reads and changes (one call at a time).
 
+import type { CloudPlatform } from "#core/platforms.ts";
 import type { Ip } from "#core/address/address.ts";
 import type { Prefix } from "#core/address/prefix.ts";
 import type { PoolFile } from "#state/pool-file.ts";
@@ -131,7 +132,7 @@ export interface CloudRules<Observed, Work> {
 }
 
 export interface Cloud<Observed, Work> {
-  readonly platform: "gke" | "volcengine";
+  readonly platform: CloudPlatform;
   readonly access: CloudAccess<Observed, Work>;
   readonly rules: CloudRules<Observed, Work>;
 }

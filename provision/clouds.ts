@@ -1,11 +1,10 @@
 // The clouds there are. Each is loaded when it is used, so that no command pays for another's libraries.
 
+import { CLOUD_PLATFORMS, type CloudPlatform } from "#core/platforms.ts";
 import type { NodeIdentity } from "#state/provisioning-journal.ts";
 import type { Cloud, CloudAccess, CloudOptions } from "./cloud.ts";
 import { failure } from "./errors.ts";
 import type { RemoteAccess } from "./remote-machine.ts";
-
-export type CloudPlatform = Cloud<unknown, unknown>["platform"];
 
 /** Works with any cloud; what it has observed and how it makes its steps stays inside. */
 export type CloudUser<Result> = <Observed, Work>(
@@ -32,19 +31,17 @@ export async function withCloud<Result>(
   }
 }
 
-const platforms: readonly CloudPlatform[] = ["gke", "volcengine"];
-
 /** Asks each cloud's metadata server, all at once. Throws `unsupported-platform` when none or more than one answers. */
 export async function detectPlatform(
   options: CloudOptions,
   signal: AbortSignal,
 ): Promise<CloudPlatform> {
   const identities = await Promise.all(
-    platforms.map((platform) =>
+    CLOUD_PLATFORMS.map((platform) =>
       withCloud(platform, options, (cloud) => cloud.access.detect(signal)),
     ),
   );
-  const found = platforms.filter((_, index) => identities[index] !== undefined);
+  const found = CLOUD_PLATFORMS.filter((_, index) => identities[index] !== undefined);
   const [only] = found;
   if (only !== undefined && found.length === 1) return only;
   throw failure(

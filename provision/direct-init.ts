@@ -1,5 +1,6 @@
 // Directs init from what was asked for to a pool that can be used; whoever calls it only shows what happens.
 
+import { capabilitiesOf } from "#core/platforms.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import type { CloudOptions, Goal } from "./cloud.ts";
 import { detectPlatform, requireIdentity, withCloud } from "./clouds.ts";
@@ -55,10 +56,14 @@ export async function directInit(
       "init is for clouds; platform local needs nothing from one",
       "use cocoon-net adopt --platform local --subnet <cidr>",
     );
-  if (request.poolSize === "auto" && platform === "gke" && inCluster === undefined)
+  if (
+    request.poolSize === "auto" &&
+    capabilitiesOf(platform).growth === "blocks" &&
+    inCluster === undefined
+  )
     throw failure(
       "unsupported-platform",
-      "on gke --pool-size auto is for members of a cluster: further blocks are the cluster's",
+      `on ${platform} --pool-size auto is for members of a cluster: further blocks are the cluster's`,
       "name the cluster's store with --store, or give a number (docs/growth.md)",
     );
   // Before the first step in the cloud, which would else be made for a block of another node.

@@ -1,6 +1,7 @@
 // pool.json: the node's pool as provisioning left it, readable by the Go version and back.
 
 import * as z from "zod/mini";
+import { PLATFORMS, type Platform } from "#core/platforms.ts";
 import { type Ip, parseIp } from "#core/address/address.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import { subnetFault } from "#core/address/node-subnet.ts";
@@ -21,7 +22,7 @@ const NEVER_POOLED = 3n;
 
 /** The pool as commands and broker read it. Lists and texts that the file lacks are empty. */
 export interface PoolFile {
-  readonly platform: "gke" | "volcengine" | "local";
+  readonly platform: Platform;
   readonly nodeName: string;
   /** CIDR notation. */
   readonly subnet: string;
@@ -104,7 +105,7 @@ const list = <Item extends z.core.SomeType>(item: Item) =>
   );
 
 const schema = z.object({
-  platform: z.enum(["gke", "volcengine", "local"]),
+  platform: z.enum(PLATFORMS),
   nodeName: text,
   subnet,
   gateway: address,

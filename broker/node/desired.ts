@@ -1,5 +1,6 @@
 // What a ready node looks like, as data.
 
+import type { Platform } from "#core/platforms.ts";
 import {
   type Ip,
   type Mac,
@@ -23,7 +24,7 @@ export interface NodeNetwork {
   /** Beside the subnet. */
   readonly blocks?: readonly NodeBlock[];
   readonly mtu: number;
-  readonly platform: "gke" | "volcengine" | "local";
+  readonly platform: Platform;
   readonly primaryNic?: string;
   readonly secondaryNics: readonly string[];
   readonly masquerade: boolean;

@@ -1,12 +1,13 @@
 // The pool of a machine that takes a node's place: from its cloud, as init makes it, or without one, as adopt does.
 
+import type { CloudPlatform } from "#core/platforms.ts";
 import type { CloudHands, NodeMachine } from "#cluster/reclaim/cloud-hands.ts";
 import type { NodeRecord } from "#cluster/records.ts";
 import type { Place } from "#cluster/takeover/place.ts";
 import { type Config, cloudEnvironment } from "#config/load.ts";
 import { formatPrefix } from "#core/address/prefix.ts";
 import { planAdoption } from "#provision/adoption.ts";
-import { type CloudPlatform, requireIdentity, withCloud } from "#provision/clouds.ts";
+import { requireIdentity, withCloud } from "#provision/clouds.ts";
 import { directInit } from "#provision/direct-init.ts";
 import { settingsOf } from "#provision/goal.ts";
 import { readLocalFacts } from "#provision/local-facts.ts";

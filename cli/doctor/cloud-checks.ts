@@ -1,5 +1,6 @@
 // What doctor checks of the cloud: where it differs from pool.json, each with the symptom that people know.
 
+import { capabilitiesOf } from "#core/platforms.ts";
 import type { Difference, DifferenceTopic } from "#provision/cloud.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
 import type { PoolFile } from "#state/pool-file.ts";
@@ -37,7 +38,7 @@ export function checkCloud(
   if (cloud === undefined) return [ok("cloud", "was not asked")];
   if (cloud.unread !== undefined) return unread(pool, cloud.unread);
   const findings = cloud.differences.map(findingOf);
-  if (pool.platform === "volcengine" && !cloud.differences.some(isIngress))
+  if (capabilitiesOf(pool.platform).securityGroups && !cloud.differences.some(isIngress))
     findings.push(ok("security group", "lets the VPC in"));
   return cloud.differences.length === 0
     ? [ok("cloud", "is as pool.json says"), ...findings]
@@ -63,7 +64,7 @@ function unread(pool: PoolFile, reason: string): readonly Finding[] {
     `${pool.platform} could not be read: ${reason}`,
     `give this command credentials that may read (docs/${pool.platform}.md), or leave the cloud out with --no-cloud`,
   );
-  if (pool.platform !== "volcengine") return [cloud];
+  if (!capabilitiesOf(pool.platform).securityGroups) return [cloud];
   const blocks = vpcBlocks(pool);
   const source = blocks.length === 0 ? "the VPC's CIDR" : blocks.join(" and ");
   return [

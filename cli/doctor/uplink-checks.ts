@@ -1,5 +1,6 @@
 // What doctor checks of the ways into this node: secondary NICs, and the local routes of GKE's guest agent.
 
+import { capabilitiesOf } from "#core/platforms.ts";
 import { type Finding, ok, problem, symptoms, warning } from "./finding.ts";
 import type { MachineFacts } from "./machine-facts.ts";
 import type { SecondaryNic } from "./uplink-facts.ts";
@@ -56,7 +57,7 @@ export function checkGuestAgent({
   uplinks: { agentRoutes, agent },
   brokerState,
 }: Pick<MachineFacts, "pool" | "uplinks" | "brokerState">): readonly Finding[] {
-  if (pool?.platform !== "gke") return [];
+  if (pool === undefined || !capabilitiesOf(pool.platform).guestAgent) return [];
   const check = "guest agent";
   const findings: Finding[] = [];
   if (agentRoutes === undefined)

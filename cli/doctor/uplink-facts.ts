@@ -2,6 +2,7 @@
 
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
+import { capabilitiesOf } from "#core/platforms.ts";
 import { parseMac } from "#core/address/address.ts";
 import { containsPrefix, parsePrefix } from "#core/address/prefix.ts";
 import { type AgentObserved, GuestAgent, restartUnits } from "#provision/gke/guest-agent.ts";
@@ -34,7 +35,7 @@ const AGENT_PROTOCOL = "66";
 
 export async function gatherUplinks(pool: PoolFile | undefined): Promise<UplinkFacts> {
   if (pool === undefined) return { secondary: [], agentRoutes: [], agent: undefined };
-  if (pool.platform !== "gke")
+  if (!capabilitiesOf(pool.platform).guestAgent)
     return { secondary: await secondaryNics(pool), agentRoutes: [], agent: undefined };
   const [secondary, agentRoutes, agent] = await Promise.all([
     secondaryNics(pool),
