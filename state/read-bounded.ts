@@ -3,6 +3,7 @@
 import { type Stats, closeSync, constants, fstatSync, openSync, readSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { hasCode } from "#core/errors.ts";
+import { decodeText } from "./decode-text.ts";
 
 /** Opening never waits, as it does for the writer of a pipe, nor makes a terminal ours. */
 const FLAGS = constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOCTTY;
@@ -39,13 +40,14 @@ export async function readBytes(
   }
 }
 
-/** {@link readBytes} as text. */
+/** {@link readBytes} as text, decoded by {@link decodeText}. */
 export async function readBounded(
   path: string,
   maxBytes: number,
   options?: ReadOptions,
 ): Promise<string | undefined> {
-  return (await readBytes(path, maxBytes, options))?.toString("utf8");
+  const bytes = await readBytes(path, maxBytes, options);
+  return bytes === undefined ? undefined : decodeText(bytes);
 }
 
 /** {@link readBounded} for what is read before anybody waits. */
@@ -56,7 +58,7 @@ export function readBoundedSync(path: string, maxBytes: number): string | undefi
     const reading = gather(fstatSync(descriptor), maxBytes);
     let step = reading.next();
     while (step.done !== true) step = reading.next(readSync(descriptor, step.value));
-    return step.value.toString("utf8");
+    return decodeText(step.value);
   } catch (thrown) {
     if (hasCode(thrown, "ENOENT")) return undefined;
     throw thrown;

@@ -5,6 +5,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { readBounded, readBoundedSync } from "#state/read-bounded.ts";
+import { savedForms } from "#test/kit/saved-forms.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 
 const LIMIT = 100;
@@ -23,6 +24,16 @@ describe.each([
     expect(await read(path, LIMIT)).toBe("é".repeat(LIMIT / 2));
     writeFileSync(path, "x".repeat(200_000));
     expect(await read(path, 200_000)).toHaveLength(200_000);
+  });
+
+  const clean = "# Zürich 東京 🙂\nbridge: br0\n\n";
+  test.each(savedForms(clean))("%s reads as the clean file", async (_form, bytes) => {
+    await using folder = await temporaryFolder();
+    const path = join(folder.path, "config.yaml");
+    writeFileSync(path, bytes);
+    expect(await read(path, LIMIT)).toBe(clean);
+    writeFileSync(path, Buffer.concat([bytes, bytes]));
+    expect(await read(path, 2 * LIMIT)).toBe(clean + clean);
   });
 
   test("what is longer, though it says that it is empty, is refused", async () => {
