@@ -66,10 +66,15 @@ export function ipv4FromUint(value: number): Ip {
   return text as Ip;
 }
 
-/** Reads six hexadecimal octets separated by `:` or `-`; `undefined` for anything else. */
+/** Reads `02:ab:00:00:00:03`, `02-AB-00-00-00-03` or `02ab.0000.0003`; `undefined` for anything else. */
 export function parseMac(text: string): Mac | undefined {
-  if (!/^[0-9a-f]{2}([:-][0-9a-f]{2}){5}$/i.test(text)) return undefined;
-  return text.toLowerCase().replaceAll("-", ":") as Mac;
+  if (/^[0-9a-f]{2}([:-][0-9a-f]{2}){5}$/i.test(text))
+    return text.toLowerCase().replaceAll("-", ":") as Mac;
+  if (!/^[0-9a-f]{4}(\.[0-9a-f]{4}){2}$/i.test(text)) return undefined;
+  return text
+    .toLowerCase()
+    .match(/[0-9a-f]{2}/g)
+    ?.join(":") as Mac;
 }
 
 /** Whether one interface can have it: all zeros are nobody's, and an odd first octet names a group (broadcast is one). */

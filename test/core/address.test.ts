@@ -118,6 +118,7 @@ describe("numbers", () => {
 describe("MAC addresses", () => {
   it.each([
     ["02:00:0A:4d:00:05", "02:00:0a:4d:00:05"],
+    ["02AB.0000.0003", "02:ab:00:00:00:03"],
     ["02-00-0a-4d-00-05", "02:00:0a:4d:00:05"],
   ])("reads %s", (text, canonical) => {
     expect(parseMac(text)).toBe(canonical);
@@ -129,6 +130,9 @@ describe("MAC addresses", () => {
     "02:00:0a:4d:00:05:06",
     "2:0:a:4d:0:5",
     "02000a4d0005",
+    "02ab.0000.003",
+    "02ab.0000.0003.0004",
+    "02ab.00:00.0003",
     "0g:00:0a:4d:00:05",
     "02:00:0a:4d:00:05\n",
   ])("refuses %j", (text) => {
