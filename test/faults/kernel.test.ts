@@ -52,7 +52,7 @@ it("makes the bridge anew when it is deleted, with address, routes and DHCP", as
   expect((await node.check("held")).code).toBe(0);
   await node.add("on the new bridge".replaceAll(" ", "-"));
   // The guest's port went with the old bridge; whoever runs it joins it again.
-  await node.namespace.exec(["ip", "link", "set", "guest1", "master", "cni0"]);
+  node.vms.plug(MAC).attach();
   await waitFor(
     async () =>
       node.reclaim(MAC).then(

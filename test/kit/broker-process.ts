@@ -72,9 +72,6 @@ export function nodeEnvironment(
     COCOON_NET_BRIDGE: setting.bridge ?? "cni0",
     COCOON_NET_CNI_CONF_DIR: paths.conflists,
     COCOON_NET_CNI_BIN_DIR: paths.plugins,
-    // Tests put many guests behind one port; those of the two checks ask for them.
-    COCOON_NET_GUEST_ISOLATION: "false",
-    COCOON_NET_GUEST_MAC_CHECK: "false",
   };
 }
 
@@ -90,10 +87,7 @@ function daemonFlags(setting: BrokerSetting): string[] {
 export async function startBroker(setting: BrokerSetting): Promise<BrokerProcess> {
   const paths = brokerPaths(setting.folder);
   const command = setting.command ?? [COCOON_NET, "daemon"];
-  const { flags: further = [] } = setting;
-  // A test with a config file says there whether there are metrics.
-  const metrics = further.includes("--config") ? [] : ["--metrics-addr", ""];
-  const flags = [...daemonFlags(setting), ...metrics, ...further];
+  const flags = [...daemonFlags(setting), ...(setting.flags ?? [])];
   const runs: Running[] = [];
   const current = (): Running => {
     const process = runs.at(-1);

@@ -1,20 +1,25 @@
-// Guests without a machine: DHCP exchanges of any MAC over one veth, each reply kept as it was heard.
+// DHCP exchanges of simulated guests: VMs that each have their own tap, or any MACs behind one link.
 
-import { join } from "node:path";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { type Mac, macFromBytes } from "#core/address/address.ts";
 import { messageTypes } from "#broker/dhcp/message.ts";
 import { options, readOption } from "#broker/dhcp/options.ts";
 import { type Packet, decodePacket } from "#broker/dhcp/packet.ts";
 import { ipv4FromUint } from "#core/address/address.ts";
-import { type ClientPacket, clientPacket } from "./client-packet.ts";
+import { type ClientPacket, client, clientPacket } from "./client-packet.ts";
+import { CHADDR, type DhcpWire, openDhcpWire } from "./dhcp-wire.ts";
+import { enterNamespace } from "./fresh-namespace.ts";
 import type { NetworkNamespace } from "./namespaces.ts";
-import type { Running } from "./process.ts";
+import type { BridgeLocation } from "./tap.ts";
+import { type VmPorts, openVmPorts } from "./vm-ports.ts";
 import { waitFor } from "./wait-for.ts";
 
 /** How long a reply may take before the guest asks again, as real ones do; and how often it asks. */
 const RETRY_MS = 1_500;
 const TRIES = 80;
-const UNSET = "0.0.0.0";
+/** Replies are collected this often, and after so many frames of a flood, before a queue can overflow. */
+const COLLECT_MS = 10;
+const FLOOD_BATCH = 64;
 
 export interface Heard {
   readonly xid: number;
@@ -22,6 +27,7 @@ export interface Heard {
   readonly type: string;
   readonly ip: string;
   readonly seconds?: number;
+  readonly serverId?: string;
 }
 
 export interface GuestWire extends AsyncDisposable {
@@ -37,57 +43,65 @@ export interface GuestWire extends AsyncDisposable {
   renew(): Promise<void>;
 }
 
-/** `link` is the guest's end of its veth. */
+export interface Vms extends GuestWire, Pick<VmPorts, "plug" | "unplug"> {
+  /** Runs DISCOVER to ACK and returns the address. Throws on a NAK. */
+  boot(mac: Mac): Promise<string>;
+}
+
+/** Every MAC is a VM on its own tap of the bridge. The tap is created when the MAC first sends. */
+export function openVms(node: BridgeLocation): Vms {
+  const ports = openVmPorts(node);
+  const wire = exchangesOn(ports, () => ports[Symbol.asyncDispose]());
+  return {
+    ...wire,
+    plug: (mac, name) => ports.plug(mac, name),
+    unplug: (mac) => ports.unplug(mac),
+    async boot(mac) {
+      const { ip: requested, serverId = "" } = await wire.ask({ type: "discover", mac });
+      const { type, ip } = await wire.ask({ type: "request", mac, requested, serverId });
+      if (type !== "ack") throw new Error(`${mac} requested ${requested} and got a ${type}`);
+      return ip;
+    },
+  };
+}
+
+/** All MACs share one port. `link` is the guest's end of its veth. */
 export async function openGuestWire(namespace: NetworkNamespace, link: string): Promise<GuestWire> {
-  const script = join(import.meta.dirname, "raw-guest.ts");
-  const open = (): Running => namespace.spawn([globalThis.process.execPath, script, link]);
-  let process = open();
-  const lines = (): Record<string, unknown>[] =>
-    process
-      .stdout()
-      .split("\n")
-      .slice(0, -1)
-      .map((line) => JSON.parse(line) as Record<string, unknown>);
-  const until = (condition: () => boolean, what: string) =>
-    waitFor(
-      () => {
-        if (process.exit() !== undefined) throw new Error(`the guest ended: ${process.stderr()}`);
-        return condition();
-      },
-      { what },
-    );
-  const ready = () => until(() => lines().length > 0, "the guest");
-  await ready();
-  let syncs = 0;
+  using _inside = enterNamespace(namespace.path);
+  const wire = openDhcpWire(link);
+  return exchangesOn(wire, async () => wire[Symbol.dispose]());
+}
+
+function exchangesOn(wire: DhcpWire, close: () => PromiseLike<void>): GuestWire {
+  const replies = new Map<number, Heard[]>();
+  const collect = (): void => {
+    for (let bytes = wire.hear(); bytes !== undefined; bytes = wire.hear()) {
+      const packet = decodePacket(bytes);
+      if (typeof packet === "string") continue;
+      replies.set(packet.xid, [...(replies.get(packet.xid) ?? []), told(packet)]);
+    }
+  };
+  const timer = setInterval(collect, COLLECT_MS).unref();
   let transactions = 0x5000_0000;
-  async function order(what: object): Promise<void> {
-    syncs += 1;
-    const sync = syncs;
-    process.write(`${JSON.stringify({ ...what, sync })}\n`);
-    await until(() => process.stdout().includes(`{"sync":${sync}}`), "the guest's word");
-  }
-  async function send(packet: ClientPacket, source = UNSET): Promise<number> {
+  async function send(packet: ClientPacket, source?: string): Promise<number> {
     const xid = packet.xid ?? (transactions += 1);
-    const payload = Buffer.from(clientPacket({ ...packet, xid })).toString("hex");
-    await order({ payload, mac: packet.mac, source });
+    wire.send(packet.mac ?? client(1), clientPacket({ ...packet, xid }), source);
     return xid;
   }
-  const replies = (xid: number): Heard[] =>
-    lines().flatMap(({ heard }) => {
-      const packet = typeof heard === "string" ? decodePacket(Buffer.from(heard, "hex")) : "silent";
-      return typeof packet === "string" || packet.xid !== xid ? [] : [told(packet)];
-    });
+  async function heard(xid: number): Promise<readonly Heard[]> {
+    await nextTurn();
+    collect();
+    return replies.get(xid) ?? [];
+  }
   return {
     send,
-    async flood(packet, count) {
-      const payload = Buffer.from(clientPacket(packet)).toString("hex");
-      await order({ payload, mac: packet.mac, source: UNSET, count });
-    },
+    heard,
+    flood: (packet, count) => flood(wire, packet, count),
     async ask(packet, source) {
       const xid = packet.xid ?? (transactions += 1);
       for (let attempt = 0; attempt < TRIES; attempt += 1) {
         await send({ ...packet, xid }, source);
-        const answer = await waitFor(() => replies(xid)[0], {
+        const answer = await waitFor(async () => (await heard(xid))[0], {
           limit: RETRY_MS,
           what: "a reply",
         }).catch(() => undefined);
@@ -95,22 +109,27 @@ export async function openGuestWire(namespace: NetworkNamespace, link: string): 
       }
       throw new Error(`no reply to ${JSON.stringify(packet)} in ${TRIES} tries`);
     },
-    async heard(xid) {
-      await order({});
-      return replies(xid);
+    renew: async () => replies.clear(),
+    async [Symbol.asyncDispose]() {
+      clearInterval(timer);
+      await close();
     },
-    async renew() {
-      await process[Symbol.asyncDispose]();
-      process = open();
-      await ready();
-    },
-    [Symbol.asyncDispose]: () => process[Symbol.asyncDispose](),
   };
+}
+
+async function flood(wire: DhcpWire, packet: ClientPacket, count: number): Promise<void> {
+  const payload = Buffer.from(clientPacket(packet));
+  for (let number = 0; number < count; number += 1) {
+    if (number > 0) payload.writeUInt32BE(number, CHADDR + 2);
+    wire.send(macFromBytes(payload.subarray(CHADDR)), payload);
+    if (number % FLOOD_BATCH === 0) await nextTurn();
+  }
 }
 
 function told(packet: Packet): Heard {
   const code = readOption(packet.options, options.messageType);
   const seconds = readOption(packet.options, options.leaseTime);
+  const serverId = readOption(packet.options, options.serverIdentifier);
   const name = Object.entries(messageTypes).find(([, value]) => value === code)?.[0];
   return {
     xid: packet.xid,
@@ -118,5 +137,6 @@ function told(packet: Packet): Heard {
     type: name ?? `type ${code}`,
     ip: ipv4FromUint(packet.yiaddr),
     ...(seconds === undefined ? {} : { seconds }),
+    ...(serverId === undefined ? {} : { serverId }),
   };
 }

@@ -1,9 +1,9 @@
-// A serving node with those who want addresses of it: containers by the built plugin, guests on one wire, and what each was told.
+// A serving node with those who want addresses of it: containers by the built plugin, VMs on their own taps, and what each was told.
 import { Book, container, guest } from "./book.ts";
 import { buildDaemon } from "./build-daemon.ts";
 import { contradictions } from "./contradictions.ts";
 import { CONTROL_VARIABLE, DaemonControl } from "./daemon-control.ts";
-import { type GuestWire, openGuestWire } from "./guest-wire.ts";
+import type { Vms } from "./guest-wire.ts";
 import { NETWORK, type PluginCall, addressOf, callPlugin } from "./plugin-call.ts";
 import type { NetworkNamespace } from "./namespaces.ts";
 import type { Finished } from "./plugin-process.ts";
@@ -27,8 +27,9 @@ export interface LeasingSetting extends ServingSetting {
 }
 
 export interface LeasingNode extends ServingNode {
-  readonly wire: GuestWire;
-  /** Where the wire's guests are: behind a port of the bridge. */
+  /** The same as `vms`. */
+  readonly wire: Vms;
+  /** A namespace behind a veth port of the bridge. */
   readonly behindBridge: NetworkNamespace;
   readonly book: Book;
   /** Of no effect on a broker that is not mortal. */
@@ -57,11 +58,10 @@ export async function startLeasingNode(setting: LeasingSetting = {}): Promise<Le
   const env = { ...setting.env, [CONTROL_VARIABLE]: control.folder };
   const node = undo.use(await startNode({ ...setting, ...mortal, env }));
   const { namespace } = await node.plugGuest("guest", "02:00:5e:00:00:01");
-  const wire = undo.use(await openGuestWire(namespace, "eth0"));
   const cleanUp = undo.move();
   return {
     ...node,
-    ...holders(node, wire, gatewayOf(setting.subnet ?? SUBNET)),
+    ...holders(node, node.vms, gatewayOf(setting.subnet ?? SUBNET)),
     behindBridge: namespace,
     control,
     [Symbol.asyncDispose]: () => cleanUp.disposeAsync(),
@@ -70,7 +70,7 @@ export async function startLeasingNode(setting: LeasingSetting = {}): Promise<Le
 
 type Holders = Omit<LeasingNode, keyof ServingNode | "behindBridge" | "control">;
 
-function holders(node: ServingNode, wire: GuestWire, serverId: string): Holders {
+function holders(node: ServingNode, wire: Vms, serverId: string): Holders {
   const { broker, uplink } = node;
   const book = new Book();
   const call = (what: PluginCall) => callPlugin(broker, uplink.path, what);

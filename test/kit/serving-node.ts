@@ -6,6 +6,7 @@ import { parsePrefix } from "#core/address/prefix.ts";
 import { type LeaseAnswer, leasesAnswer, statusAnswer } from "#api/contract.ts";
 import type { StatusAnswer } from "#api/contract.ts";
 import { startBroker, type BrokerProcess } from "./broker-process.ts";
+import { type Vms, openVms } from "./guest-wire.ts";
 import { joinByVeth, namespaces, type NetworkNamespace } from "./namespaces.ts";
 import { joinUplink, layOutNode, type Node } from "./node.ts";
 import { temporaryFolder } from "./temporary-folder.ts";
@@ -42,6 +43,8 @@ export type ServingNode = AsyncDisposable &
   Node & {
     readonly uplink: NetworkNamespace;
     readonly broker: BrokerProcess;
+    /** Simulated VMs, each on its own tap. */
+    readonly vms: Vms;
     /** A namespace with eth0 on the bridge, as a guest's network card. */
     plugGuest(name: string, mac: string): Promise<Guest>;
     leases(): Promise<LeaseAnswer[]>;
@@ -63,12 +66,14 @@ export async function startNode(setting: ServingSetting = {}): Promise<ServingNo
     throw new Error(`the broker is ready without ${CONTAINER_CONFLIST}:\n${broker.logs()}`);
   const leases = async (): Promise<LeaseAnswer[]> =>
     leasesAnswer.parse((await broker.ask("GET", "/v1/leases")).body).leases;
+  const vms = undo.use(openVms(node));
   let plugged = 0;
   const cleanUp = undo.move();
   return {
     ...node,
     uplink,
     broker,
+    vms,
     leases,
     lease: async (ip) => (await leases()).find((lease) => lease.ip === ip),
     status: async () => statusAnswer.parse((await broker.ask("GET", "/v1/status")).body),
