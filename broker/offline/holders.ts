@@ -4,7 +4,7 @@ import { readBootId } from "#broker/linux/boot.ts";
 import { bridgeQuestion } from "#broker/linux/evidence/bridge-question.ts";
 import { openEvidence } from "#broker/linux/evidence/evidence.ts";
 import { openNamespaces } from "#broker/linux/evidence/process-namespaces.ts";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { gatewayOf } from "#broker/setup/node-pool.ts";
 import { findingsOf } from "#broker/reconcile/findings.ts";
 import { readLedger } from "#broker/stores/ledger-reading.ts";

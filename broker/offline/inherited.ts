@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 import { readBootId } from "#broker/linux/boot.ts";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { openMirror } from "#broker/stores/mirror-file.ts";
 import type { Config } from "#config/load.ts";
 import type { MirrorEntry } from "#core/ports.ts";

@@ -12,7 +12,7 @@ import { openNamespaces } from "#broker/linux/evidence/process-namespaces.ts";
 import { takeInstanceLock } from "#state/instance-lock.ts";
 import { openNetlink } from "#broker/linux/netlink/netlink.ts";
 import { openRouteTable } from "#broker/linux/route-table.ts";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import type { FsckAnswer } from "#api/contract.ts";
 import { readLedger } from "#broker/stores/ledger-reading.ts";
 import { openMirror } from "#broker/stores/mirror-file.ts";

@@ -6,7 +6,7 @@ import { type BusinessEvent, findings } from "#core/events.ts";
 import { NODE_POOL } from "#core/space/pool.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import { eventKinds } from "./event-levels.ts";
-import { registerProcess } from "./process-metrics.ts";
+import { registerProcess } from "#service/process-metrics.ts";
 
 /** What gauges show: counts at the moment of a scrape. */
 export interface Observed {
@@ -39,6 +39,7 @@ export interface Observed {
 }
 
 export interface Metrics {
+  readonly registry: Registry;
   event(event: BusinessEvent): void;
   /** `result` is `ok` or the CNI error code. */
   cniCall(verb: string, result: string, seconds: number): void;
@@ -131,6 +132,7 @@ export function createMetrics(lostLogLines: () => number = () => 0): Metrics {
     },
     nodeRepair: (item) => repairs.inc({ item }),
     observe: (source) => registerGauges(registry, source),
+    registry,
     text: () => registry.metrics(),
   };
 }

@@ -5,7 +5,7 @@ import type { BusinessEvent } from "#core/events.ts";
 import { describeOwner } from "#core/ledger/lease.ts";
 import type { Millis } from "#core/time.ts";
 import { type LogLevel, levelOf } from "./event-levels.ts";
-import { createLogDestination } from "./log-destination.ts";
+import { createLogDestination } from "#service/log-destination.ts";
 import { type Metrics, createMetrics } from "./metrics.ts";
 
 /** Events kept in memory for `why` and for those who begin to read events. */

@@ -1,7 +1,7 @@
 // A log that cannot be written loses lines, and says so when it can be again; whoever logs never notices.
 
 import { expect, test } from "vitest";
-import { createLogDestination } from "#broker/telemetry/log-destination.ts";
+import { createLogDestination } from "#service/log-destination.ts";
 
 /** A file descriptor with so much space; it takes `most` bytes at once. */
 function disk(most = Infinity) {

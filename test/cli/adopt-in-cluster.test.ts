@@ -7,7 +7,7 @@ import { Keys } from "#cluster/keys.ts";
 import { readBlocks } from "#cluster/registration.ts";
 import { openEmbeddedStore } from "#cluster/stores/embedded/embedded-store.ts";
 import type { Store } from "#cluster/store.ts";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { readPoolFile } from "#state/pool-file.ts";
 import { CONFIG } from "#test/kit/central-store.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";

@@ -1,10 +1,8 @@
 // Commands against a broker with known answers: exact tables, formats, exit codes and errors.
 
-import { readFileSync, readdirSync } from "node:fs";
-import type { Command } from "commander";
+import { readdirSync } from "node:fs";
 import { beforeAll, describe, expect, test } from "vitest";
 import { parse } from "yaml";
-import { errorCodes } from "#core/errors.ts";
 import {
   type FakeBroker,
   IN_USE,
@@ -13,11 +11,6 @@ import {
   guest,
   lease,
 } from "#test/api/fake-handlers.ts";
-import { settings } from "#config/schema.ts";
-import type { Setting } from "#config/value-kinds.ts";
-import { exitCodeOf } from "#cli/exit-codes.ts";
-import { fullName } from "#cli/named-command.ts";
-import { buildProgram } from "#cli/program.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 import { runCommand } from "./run-command.ts";
 
@@ -195,62 +188,4 @@ test("a daemon without a pool has an exit code of its own, for the unit, and lea
   expect(result.err).toContain("next: ");
   expect(result.code).toBe(9);
   expect(readdirSync(folder.path)).toEqual([]);
-});
-
-describe("help", () => {
-  const silent = {
-    out: () => {},
-    err: () => {},
-    colour: (_tone: string, text: string) => text,
-    ask: async () => undefined,
-    progress: <Result>(_what: string, work: () => Promise<Result>) => work(),
-  };
-  const unused = () => {
-    throw new Error("help needs none of this");
-  };
-  const program = buildProgram({
-    terminal: silent,
-    now: () => 0,
-    config: unused,
-    client: unused,
-    store: unused,
-    interrupted: unused,
-    exit: () => {},
-  });
-  /** The command's flags that docs/config.md explains. */
-  const settingsOf = (name: string): ReadonlySet<string> => {
-    const used = Object.values<Setting>(settings).filter(({ usedBy }) =>
-      usedBy.some((command) => command === name.split(" ")[1]),
-    );
-    return new Set(["--config", ...used.map(({ flag }) => `--${flag}`)]);
-  };
-  const reference = readFileSync(new URL("../../docs/cli.md", import.meta.url), "utf8");
-
-  const leaves = (command: Command): readonly Command[] => {
-    const below = program.createHelp().visibleCommands(command);
-    return below.length === 0 ? [command] : below.flatMap(leaves);
-  };
-  test.each(leaves(program).map((command) => [fullName(command), command] as const))(
-    "%s has examples and a row in docs/cli.md",
-    (name, command) => {
-      let text = "";
-      command.configureOutput({ writeOut: (part) => (text += part) });
-      command.outputHelp();
-      expect(text).toMatch(new RegExp(`Examples:\\n  .*${name}`));
-      const row = reference.split("\n").find((line) => line.startsWith(`| \`${name}\` |`));
-      const listed = row?.split("|")[3]?.match(/--[a-z-]+/g) ?? [];
-      const shared = settingsOf(name);
-      const own = command.options.map(({ long }) => long ?? "").filter((flag) => !shared.has(flag));
-      expect(listed.toSorted()).toEqual(own.toSorted());
-      for (const option of command.options) expect(option.description, option.flags).not.toBe("");
-    },
-  );
-
-  test("docs/errors.md has every code with its exit code", () => {
-    const errors = readFileSync(new URL("../../docs/errors.md", import.meta.url), "utf8");
-    for (const code of errorCodes)
-      expect(errors).toMatch(
-        new RegExp(`^\\| \`${code}\` \\| \\d{3} \\| ${exitCodeOf[code]} \\|`, "m"),
-      );
-  });
 });

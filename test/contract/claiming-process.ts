@@ -2,7 +2,7 @@
 // name, and what its writers do; `endless`: claim until they are killed.
 
 import { writeSync } from "node:fs";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { openCentralStore } from "#cluster/open-store.ts";
 import { openBooks } from "#serve/books/open-books.ts";
 import { cidrOf, createClaim } from "#test/kit/books.ts";

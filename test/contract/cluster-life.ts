@@ -2,7 +2,7 @@
 // operator are told.
 
 import { join } from "node:path";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { takeSubnet } from "#cluster/join.ts";
 import type { Keys } from "#cluster/keys.ts";

@@ -3,7 +3,7 @@
 
 import { randomUUID } from "node:crypto";
 import { writeSync } from "node:fs";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { openCentralStore } from "#cluster/open-store.ts";
 import { surely } from "#test/kit/central-client.ts";
 

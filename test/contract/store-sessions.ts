@@ -1,7 +1,7 @@
 // What every central store keeps of its sessions.
 
 import { expect, test } from "vitest";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import type { Store } from "#cluster/store.ts";
 import { SECOND } from "#core/time.ts";
 import { waitFor } from "#test/kit/wait-for.ts";

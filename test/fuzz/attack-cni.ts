@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { Agent, request } from "node:http";
 import { z } from "zod";
 import { cniAnswer } from "#api/contract.ts";
-import { bootNanoseconds } from "#broker/linux/libc.ts";
+import { bootNanoseconds } from "#service/system-clock.ts";
 import { COCOON_IPAM } from "#test/kit/broker-process.ts";
 import { runPlugin } from "#test/kit/plugin-process.ts";
 import { randomFrom } from "#test/torture/random.ts";

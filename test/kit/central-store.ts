@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { Keys } from "#cluster/keys.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { openEmbeddedStore } from "#cluster/stores/embedded/embedded-store.ts";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { temporaryFolder } from "./temporary-folder.ts";
 
 export interface TestCluster extends CentralStore, AsyncDisposable {

@@ -1,7 +1,7 @@
 // The real broker, composed as it ships, that kills itself on either side of one effect when it is told to.
 
 import { kill, pid } from "node:process";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import type { Cause, Effects } from "#broker/leasing/effect-handlers.ts";
 import { loadConfig } from "#config/load.ts";
 import { runDaemon } from "#broker/main.ts";

@@ -1,6 +1,6 @@
 // A cluster whose nodes die, a cloud that says what became of their machines, and reclaimers for whom time passes quickly.
 
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import type { CloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import { createReclaimer } from "#cluster/reclaim/reclaimer.ts";

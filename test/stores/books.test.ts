@@ -3,7 +3,7 @@
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { afterAll } from "vitest";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { openCentralStore } from "#cluster/open-store.ts";
 import { type BooksPlace, booksContract } from "#test/contract/books.ts";
 import { startEtcd } from "#test/kit/etcd-server.ts";

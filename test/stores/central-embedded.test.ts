@@ -3,7 +3,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { MAX_TRANSACTION, MAX_VALUE } from "#cluster/store.ts";
 import { MAX_LOG } from "#cluster/stores/embedded/change-log.ts";
 import { openEmbeddedStore } from "#cluster/stores/embedded/embedded-store.ts";

@@ -2,7 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { afterAll, beforeAll } from "vitest";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { parseRedisAddress } from "#cluster/stores/redis/address.ts";
 import { openRedisStore } from "#cluster/stores/redis/open.ts";
 import { centralStoreContract } from "#test/contract/central-store.ts";

@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { type Store, MAX_VALUE } from "#cluster/store.ts";
 import { openEmbeddedStore } from "#cluster/stores/embedded/embedded-store.ts";
 import { SECOND } from "#core/time.ts";

@@ -2,7 +2,7 @@
 // Arguments: path, number of the first.
 
 import { writeSync } from "node:fs";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { openEmbeddedStore } from "#cluster/stores/embedded/embedded-store.ts";
 import { numbered } from "./numbered-transaction.ts";
 

@@ -2,7 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { afterAll, beforeAll } from "vitest";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { parseEtcdAddress } from "#cluster/stores/etcd/address.ts";
 import { openEtcdStore } from "#cluster/stores/etcd/store.ts";
 import { centralStoreContract } from "#test/contract/central-store.ts";

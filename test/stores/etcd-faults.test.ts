@@ -2,7 +2,7 @@
 
 import { cp, rm } from "node:fs/promises";
 import { expect, test as plain } from "vitest";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import type { Revision } from "#cluster/store.ts";
 import { parseEtcdAddress } from "#cluster/stores/etcd/address.ts";
 import { openEtcdStore } from "#cluster/stores/etcd/store.ts";

@@ -1,6 +1,6 @@
 // An etcd for one test, and clients of it that end with the test.
 
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { openCentralStore } from "#cluster/open-store.ts";
 import type { Store } from "#cluster/store.ts";
 import { type EtcdOptions, type EtcdServer, startEtcd } from "#test/kit/etcd-server.ts";

@@ -2,7 +2,7 @@
 
 import { cp, rm } from "node:fs/promises";
 import { expect, test as plain } from "vitest";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { openCentralStore } from "#cluster/open-store.ts";
 import type { Store } from "#cluster/store.ts";
 import { parseRedisAddress } from "#cluster/stores/redis/address.ts";

@@ -2,7 +2,7 @@
 // the store's address, the process's name, how many nodes it has.
 
 import { serialize } from "node:v8";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { openCentralStore } from "#cluster/open-store.ts";
 import { register } from "#cluster/registration.ts";
 import type { Transaction } from "#cluster/store.ts";

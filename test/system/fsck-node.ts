@@ -16,7 +16,7 @@ import { openInspection } from "#broker/linux/evidence/inspection.ts";
 import { openNamespaces } from "#broker/linux/evidence/process-namespaces.ts";
 import { openNetlink } from "#broker/linux/netlink/netlink.ts";
 import { openRouteTable } from "#broker/linux/route-table.ts";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import type { Services } from "#broker/services.ts";
 import { createReconciler } from "#broker/reconcile/reconciler.ts";
 import { openMirror } from "#broker/stores/mirror-file.ts";

@@ -2,9 +2,9 @@
 
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { openDatagramSocket, sendDatagram, unixAddress } from "#broker/linux/datagram.ts";
+import { openDatagramSocket, sendDatagram, unixAddress } from "#service/datagram.ts";
 import { socketCalls } from "#broker/linux/libc.ts";
-import { createNotifier } from "#broker/process/systemd.ts";
+import { createNotifier } from "#service/systemd.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 import { listenForNotifications } from "#test/packaging/notifications.ts";
 

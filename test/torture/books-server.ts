@@ -1,6 +1,6 @@
 // A server of pools and claims without its API: answers its parent until it is killed. Argument: the store's address.
 
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { openCentralStore } from "#cluster/open-store.ts";
 import { toBrokerError } from "#core/errors.ts";
 import type { Identity } from "#core/ipam/identity.ts";

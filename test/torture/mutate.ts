@@ -12,7 +12,16 @@ import { type Edit, type Planted, plantedInBroker } from "./planted.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
 /** What the torture run needs of the tree. */
-const COPIED = ["core", "broker", "journal", "state", "test", "package.json", "tsconfig.json"];
+const COPIED = [
+  "core",
+  "broker",
+  "journal",
+  "service",
+  "state",
+  "test",
+  "package.json",
+  "tsconfig.json",
+];
 const SEED = 20_261_121;
 /** A run without an end by then has found nothing, as one has that only says of a step that it did not end. */
 const LIMIT_MS = 600_000;

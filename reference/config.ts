@@ -1,6 +1,5 @@
-// Writes docs/config.md from the settings' schema: node cli/config-reference.ts
+// The reference of all settings, from their schema.
 
-import { writeFileSync } from "node:fs";
 import { DEFAULT_CONFIG_FILE, defaultInWords } from "#config/load.ts";
 import { type Setting, variableOf } from "#config/value-kinds.ts";
 import { settings } from "#config/schema.ts";
@@ -10,12 +9,10 @@ export function configReference(): string {
   const all = Object.values<Setting>(settings);
   return `# Settings
 
-<!-- Generated from config/schema.ts by \`node cli/config-reference.ts\`; do not edit. -->
-
-A setting comes from the first of these that has it: the command line's flag, the environment variable, the config file
-(\`--config\`, \`COCOON_NET_CONFIG\`, else \`${DEFAULT_CONFIG_FILE}\`, which need not exist), the default. In the file each
-setting stands under its key; the keys with a dot are nested. Unknown keys are errors, and an empty variable counts as none. Lists are joined by commas in flags and
-variables, and flags may be repeated. Flags that are not settings (\`--dry-run\`, \`--output\`, ...) are in [cli.md](cli.md).
+The first source that has a setting wins: flag, environment variable, config file, default. The config file is named by
+\`--config\` or \`COCOON_NET_CONFIG\`, or else is \`${DEFAULT_CONFIG_FILE}\`, which need not exist. Keys with a dot are nested.
+An empty variable counts as unset. In flags and variables, commas separate the items of a list; flags may also be repeated.
+Other flags, such as \`--dry-run\` and \`--output\`, are in [cli.md](cli.md).
 
 | key | flag | variable | default | commands | meaning |
 | --- | --- | --- | --- | --- | --- |
@@ -37,6 +34,3 @@ function row(setting: Setting): string {
   const flag = setting.flag === undefined ? "-" : `\`--${setting.flag}\``;
   return `| \`${setting.key}\` | ${flag} | \`${variableOf(setting)}\` | ${defaultInWords(setting)} | ${setting.usedBy.join(", ")} | ${setting.meaning} |\n`;
 }
-
-if (import.meta.main)
-  writeFileSync(new URL("../docs/config.md", import.meta.url), configReference());

@@ -1,7 +1,20 @@
 // The machine's clocks behind the core's Clock port.
 
+import koffi from "koffi";
 import type { Clock } from "#core/ports.ts";
-import { bootNanoseconds } from "./libc.ts";
+
+const CLOCK_BOOTTIME = 7;
+const clockGettime = koffi.load("libc.so.6").func("int clock_gettime(int, void *)") as (
+  clock: number,
+  into: Buffer,
+) => number;
+
+/** Nanoseconds since the machine started, time in suspend included. */
+export function bootNanoseconds(): bigint {
+  const time = Buffer.alloc(16);
+  clockGettime(CLOCK_BOOTTIME, time);
+  return time.readBigInt64LE(0) * 1_000_000_000n + time.readBigInt64LE(8);
+}
 
 /**
  * How long a reading of CLOCK_BOOTTIME is carried on by performance.now(), in milliseconds. That one costs a fortieth, and
