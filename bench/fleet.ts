@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { openCentralStore } from "#cluster/open-store.ts";
 import { CONFIG } from "#test/kit/central-store.ts";
 import { type ClusterMember, startMember } from "#test/kit/cluster-member.ts";

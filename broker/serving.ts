@@ -11,7 +11,7 @@ import { poolView } from "#broker/api/views.ts";
 import type { DhcpCounters } from "#broker/dhcp/counters.ts";
 import type { SteadyClock } from "#broker/leasing/steady-clock.ts";
 import type { RogueServer } from "#broker/guests/rogue-watch.ts";
-import type { Notifier } from "#broker/process/systemd.ts";
+import type { Notifier } from "#service/systemd.ts";
 import type { Fsck } from "#broker/reconcile/fsck.ts";
 import type { Served } from "#broker/setup/served.ts";
 import { identityOf } from "#broker/setup/node-pool.ts";

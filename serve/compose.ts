@@ -2,10 +2,10 @@
 
 import { hostname } from "node:os";
 import { pino, stdTimeFunctions } from "pino";
-import { sendDatagram } from "#broker/linux/datagram.ts";
-import { systemClock } from "#broker/linux/system-clock.ts";
-import { openNotifier } from "#broker/process/systemd.ts";
-import { createLogDestination } from "#broker/telemetry/log-destination.ts";
+import { sendDatagram } from "#service/datagram.ts";
+import { systemClock } from "#service/system-clock.ts";
+import { openNotifier } from "#service/systemd.ts";
+import { createLogDestination } from "#service/log-destination.ts";
 import { openCentralStore, shownAddress } from "#cluster/open-store.ts";
 import type { Config } from "#config/load.ts";
 import { parseListen } from "#config/value-kinds.ts";

@@ -3,7 +3,6 @@
 import koffi from "koffi";
 
 const libc = koffi.load("libc.so.6");
-const CLOCK_BOOTTIME = 7;
 /** IFNAMSIZ of linux/if.h. */
 const NAME_BYTES = 16;
 
@@ -14,10 +13,6 @@ const indexToName = libc.func("char *if_indextoname(unsigned int, void *)") as (
   index: number,
   into: Buffer,
 ) => string | null;
-const clockGettime = libc.func("int clock_gettime(int, void *)") as (
-  clock: number,
-  into: Buffer,
-) => number;
 
 const mallocTrim = libc.func("int malloc_trim(size_t)") as (left: number) => number;
 
@@ -33,13 +28,6 @@ export function interfaceIndex(name: string): number | undefined {
 /** Name of the network interface with that index in this namespace; `undefined` when there is none. */
 export const interfaceName = (index: number): string | undefined =>
   indexToName(index, Buffer.alloc(NAME_BYTES)) ?? undefined;
-
-/** Nanoseconds since the machine started, time in suspend included. */
-export function bootNanoseconds(): bigint {
-  const time = Buffer.alloc(16);
-  clockGettime(CLOCK_BOOTTIME, time);
-  return time.readBigInt64LE(0) * 1_000_000_000n + time.readBigInt64LE(8);
-}
 
 /** `recv` and its kin on a socket that Node's own modules cannot hold; a negative result is followed by {@link lastErrno}. */
 export const socketCalls = {

@@ -4,7 +4,7 @@ import type { BusinessEvent } from "#core/events.ts";
 
 export type LogLevel = "debug" | "info" | "warn" | "error";
 
-const LEVELS: Readonly<Record<BusinessEvent["event"], LogLevel>> = {
+export const LEVELS: Readonly<Record<BusinessEvent["event"], LogLevel>> = {
   "lease.bound": "info",
   "lease.released": "info",
   "lease.freed": "debug",

@@ -1,7 +1,7 @@
 // The server's Prometheus metrics. Nobody can make up a label's value: kinds and verbs are closed sets, and pools are counted.
 
 import { Counter, Gauge, Histogram, Registry } from "prom-client";
-import { registerProcess } from "#broker/telemetry/process-metrics.ts";
+import { registerProcess } from "#service/process-metrics.ts";
 import { SECOND } from "#core/time.ts";
 import type { Answer, Item, Request } from "#serve/objects.ts";
 import type { Asked } from "./admission.ts";
@@ -19,6 +19,7 @@ export interface Observed {
 }
 
 export interface ServerMetrics {
+  readonly registry: Registry;
   /** A change that was asked for; `answer` undefined: it failed. In milliseconds, as all here. */
   submitted(request: Request, answer: Answer | undefined, took: number): void;
   /** A change of this server was handed to the first who watches. */
@@ -74,6 +75,7 @@ export function createServerMetrics(observe: () => Observed): ServerMetrics {
     answered({ kind, verb }, code, took) {
       if (verb !== "watch") requests.observe({ kind, verb, code }, took / SECOND);
     },
+    registry,
     text: () => registry.metrics(),
   };
 }

@@ -6,7 +6,7 @@ import { ip } from "#core/address/address.ts";
 import { Ledger } from "#core/ledger/ledger.ts";
 import { BOOT, pool } from "#test/core/lease-fixtures.ts";
 import { joinCluster } from "#broker/cluster/join-cluster.ts";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { Health } from "#broker/telemetry/health.ts";
 import { createTelemetry } from "#broker/telemetry/telemetry.ts";
 import { blankPool } from "#state/pool-file.ts";

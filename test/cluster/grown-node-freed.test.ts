@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { ip } from "#core/address/address.ts";
 import { formatPrefix, singlePrefix } from "#core/address/prefix.ts";
 import { freeFurther } from "#broker/offline/cluster-subnet.ts";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { planForgetting } from "#cluster/forget-node.ts";
 import { reserveBlocks } from "#cluster/growth/further-blocks.ts";

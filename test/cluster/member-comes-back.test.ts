@@ -8,7 +8,7 @@ import { parsePrefix } from "#core/address/prefix.ts";
 import { BrokerError } from "#core/errors.ts";
 import { GIVEN_UP } from "#core/cluster/membership.ts";
 import { MINUTE } from "#core/time.ts";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { openSelfFence } from "#broker/cluster/self-fence.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { openCentralStore } from "#cluster/open-store.ts";

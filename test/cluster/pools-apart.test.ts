@@ -1,7 +1,7 @@
 // A cluster and the pools of `serve` in one store: no address is of both, whoever comes first.
 
 import { expect, test } from "vitest";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { parsePrefix } from "#core/address/prefix.ts";
 import type { PoolSpec } from "#core/ipam/objects.ts";
 import { restoreBlocks } from "#cluster/growth/further-blocks.ts";

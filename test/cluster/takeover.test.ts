@@ -3,7 +3,7 @@
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { expect, test as plain } from "vitest";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { placeFor } from "#cli/cluster/stand-by.ts";
 import { holdPlace } from "#cluster/takeover/claim.ts";
 import { readEstate } from "#cluster/takeover/estate.ts";

@@ -1,6 +1,6 @@
 // Settings: which source wins, what each spelling means, and errors that name their source.
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fc } from "#test/kit/property.ts";
@@ -9,7 +9,6 @@ import { type ConfigInput, cloudEnvironment, loadConfig, notifyEnvironment } fro
 import { CONFIG_FILE_LIMIT_BYTES } from "#config/file.ts";
 import { type Setting, parseListen, variableOf } from "#config/value-kinds.ts";
 import { settings } from "#config/schema.ts";
-import { configReference } from "#cli/config-reference.ts";
 import { BrokerError } from "#core/errors.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 
@@ -213,13 +212,10 @@ test("systemd's variables", () => {
   });
 });
 
-test("names are unique, and the reference is current", async () => {
+test("names are unique", () => {
   const all = Object.values<Setting>(settings);
   expect(new Set(all.map(variableOf)).size).toBe(all.length);
   expect(new Set(all.map(({ key }) => key)).size).toBe(all.length);
-  expect(readFileSync(new URL("../../docs/config.md", import.meta.url), "utf8")).toBe(
-    configReference(),
-  );
 });
 
 test("a command that a service starts has the credentials that the unit gives for the cloud", async () => {

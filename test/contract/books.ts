@@ -1,7 +1,7 @@
 // What the books keep on every central store, with several servers at work.
 
 import { afterEach, describe, expect, test } from "vitest";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { parsePrefix, prefixSize } from "#core/address/prefix.ts";
 import { poolAt } from "#core/ipam/identity.ts";

@@ -8,7 +8,7 @@ import type { Caller } from "#serve/access/caller.ts";
 import { openBooks } from "#serve/books/open-books.ts";
 import { createApi } from "#serve/http/api.ts";
 import type { Objects } from "#serve/objects.ts";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { testCluster } from "./central-store.ts";
 import { kubernetesProgram } from "./kubernetes-program.ts";
 import { type Output, attempt } from "./process.ts";

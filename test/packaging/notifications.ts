@@ -2,7 +2,7 @@
 
 import { chmodSync, rmSync } from "node:fs";
 import { lastErrno, socketCalls } from "#broker/linux/libc.ts";
-import { openDatagramSocket, unixAddress } from "#broker/linux/datagram.ts";
+import { openDatagramSocket, unixAddress } from "#service/datagram.ts";
 
 const MSG_DONTWAIT = 0x40;
 const LARGEST_MESSAGE = 4_096;

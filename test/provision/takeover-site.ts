@@ -9,7 +9,7 @@ import { inheritedPool } from "#cli/cluster/inherited-pool.ts";
 import { readEstate } from "#cluster/takeover/estate.ts";
 import type { Place } from "#cluster/takeover/place.ts";
 import { takeOver, takenBefore } from "#cluster/takeover/take-over.ts";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
 import { type PoolFile } from "#state/pool-file.ts";
 import { CONFIG, type TestCluster, testCluster } from "#test/kit/central-store.ts";

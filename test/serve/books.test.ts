@@ -1,6 +1,6 @@
 // The books on the embedded store keep what they keep on every other.
 
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { openBooks } from "#serve/books/open-books.ts";
 import { booksContract } from "#test/contract/books.ts";
 import { PLANS } from "#test/contract/claim-writers.ts";

@@ -1,7 +1,7 @@
 // What the books tell when the store or another server does not do what was planned.
 
 import { expect, test } from "vitest";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import type { Store } from "#cluster/store.ts";
 import { BrokerError } from "#core/errors.ts";

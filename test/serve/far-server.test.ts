@@ -2,7 +2,7 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, test, vi } from "vitest";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import type { Store } from "#cluster/store.ts";
 import { openBooks } from "#serve/books/open-books.ts";

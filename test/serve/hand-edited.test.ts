@@ -1,7 +1,7 @@
 // What people wrote into the store themselves: entries that make no sense, and nodes of a cluster beside the pools.
 
 import { expect, test } from "vitest";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import type { BrokerError } from "#core/errors.ts";
 import { poolAt } from "#core/ipam/identity.ts";

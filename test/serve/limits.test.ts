@@ -1,7 +1,7 @@
 // Requests that the store could not take are refused one by one, and harm nobody who asks in the same moment.
 
 import { expect, test } from "vitest";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { MAX_VALUE } from "#cluster/store.ts";
 import { poolAt } from "#core/ipam/identity.ts";
 import { openBooks } from "#serve/books/open-books.ts";

@@ -1,7 +1,7 @@
 // A server knows what it wrote itself without reading it; another one reads the same.
 
 import { expect, test } from "vitest";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import { poolAt } from "#core/ipam/identity.ts";
 import type { Kind } from "#core/ipam/objects.ts";
 import { openBooks } from "#serve/books/open-books.ts";

@@ -2,7 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
-import { systemClock } from "#broker/linux/system-clock.ts";
+import { systemClock } from "#service/system-clock.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { openCentralStore } from "#cluster/open-store.ts";
 import { settle } from "#cluster/settle.ts";
