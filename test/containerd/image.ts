@@ -2,7 +2,7 @@
 import { copyFile, mkdir, symlink } from "node:fs/promises";
 import { join } from "node:path";
 import { writeImage } from "#packaging/oci-image.ts";
-import { run } from "#test/kit/process.ts";
+import { staticBusybox } from "#test/setup/static-busybox.ts";
 
 export const IMAGE_NAME = "cocoon-net.test/busybox:latest";
 const APPLETS = ["sh", "sleep", "ip", "ping", "cat", "nc", "hostname", "ifconfig", "route"];
@@ -14,7 +14,7 @@ export async function buildImage(folder: string): Promise<string> {
   for (const name of FOLDERS) {
     await mkdir(join(root, name), { recursive: true });
   }
-  const busybox = (await run(["sh", "-c", "command -v busybox"])).trim();
+  const busybox = await staticBusybox();
   await copyFile(busybox, join(root, "bin/busybox"));
   for (const applet of APPLETS) {
     await symlink("busybox", join(root, "bin", applet));

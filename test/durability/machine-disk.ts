@@ -4,6 +4,7 @@ import { chmodSync, copyFileSync, mkdirSync, realpathSync, writeFileSync } from 
 import { dirname, join } from "node:path";
 import { foldersElves, layOutFolder } from "#packaging/tree.ts";
 import { run } from "#test/kit/process.ts";
+import { staticBusybox } from "#test/setup/static-busybox.ts";
 import { poolFile } from "#test/kit/serving-node.ts";
 
 const SYSTEM_SIZE = "320M";
@@ -47,7 +48,7 @@ export async function makeDisks(folder: string): Promise<readonly [string, strin
   for (const name of ["bin", "dev", "proc", "sys", "run", "tmp", "state"])
     mkdirSync(join(root, name), { recursive: true });
   await copyLibraries(root);
-  const busybox = (await run(["sh", "-c", "command -v busybox"])).trim();
+  const busybox = await staticBusybox();
   copyFileSync(realpathSync(busybox), join(root, "bin/busybox"));
   await run(["cp", "--remove-destination", join(root, "bin/busybox"), join(root, "bin/sh")]);
   script(join(root, "broker"), BROKER);

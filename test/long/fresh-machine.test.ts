@@ -1,7 +1,6 @@
-// The README's first commands on bare Debian machines that have nothing but make and micromamba: set-up, demo, every test.
+// The README's first commands on bare Debian machines that have only make and busybox: set-up, demo, every test.
 // `make fresh-machine` runs the demos alone.
 
-import { copyFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { attempt, run, start } from "#test/kit/process.ts";
@@ -26,12 +25,10 @@ describe.each([
   beforeAll(async () => {
     const folder = undo.use(await temporaryFolder());
     const machine = { exec: run, attempt, spawn: start };
-    root = await bareRoot({ release, include: "make" }, folder.path, machine);
+    // Many machines have this dynamically linked busybox, which cannot run in a guest.
+    root = await bareRoot({ release, include: "make,busybox" }, folder.path, machine);
     // As whoever clones it gets it: what is not committed is not there.
     const clone = join(root.path, CLONE);
-    // No Debian has a Kubernetes that is new enough (CONTRIBUTING.md).
-    const micromamba = (await run(["sh", "-c", "command -v micromamba"])).trim();
-    await copyFile(micromamba, join(root.path, "usr/local/bin/micromamba"));
     await run(["git", "clone", "--quiet", "--depth=1", `file://${CHECKOUT}`, clone]);
   }, LIMIT_MS);
   afterAll(() => undo.disposeAsync());

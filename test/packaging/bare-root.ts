@@ -17,6 +17,7 @@ root=$1; shift
 mkdir -p /run/netns "$root/run/netns" "$root/mnt/machine"
 mount --bind "$root" "$root"
 mount -t proc proc "$root/proc"
+mount --bind -o ro "$root/proc/sys/kernel" "$root/proc/sys/kernel"
 for folder in sys dev run/netns; do mount --rbind "/$folder" "$root/$folder"; done
 cd "$root"
 pivot_root . mnt/machine

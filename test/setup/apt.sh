@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs the Debian or Ubuntu packages that are missing for `demo`, `cluster` or `test`, and nothing else; no service is started.
+# Installs the Debian or Ubuntu packages that are missing for `demo`, `cluster`, `test` or `full`, and nothing else; no service is started.
 set -eu
 here=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
 PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
@@ -20,7 +20,9 @@ present() {
       done
       return 1
       ;;
-    *) command -v "$1" >/dev/null 2>&1 ;;
+    busybox | udhcpc) command -v "$1" >/dev/null ;;
+    # A busybox applet of the same name lacks the options that we use.
+    *) path=$(command -v "$1") && [ "$(basename "$(readlink -f "$path")")" != busybox ] ;;
   esac
 }
 
@@ -68,11 +70,12 @@ case ${1:-} in
   demo) lists="$here/packages.demo" ;;
   cluster) lists="$here/packages.demo $here/packages.cluster" ;;
   test) lists="$here/packages.demo $here/packages.cluster $here/packages.test" ;;
-  *) fail "usage: apt.sh demo|cluster|test" ;;
+  full) lists="$here/packages.full" ;;
+  *) fail "usage: apt.sh demo|cluster|test|full" ;;
 esac
 # shellcheck disable=SC2086 # the paths are words
 rows=$(missing_rows $lists)
-[ -n "$rows" ] || exit 0
+[ -n "$rows" ] || exec "$here/busybox.sh" >/dev/null
 command -v apt-get >/dev/null || fail "no apt-get here; install by hand: $(echo $rows)"
 [ "$(id -u)" = 0 ] || fail "needs root to install: $(echo $rows); run it as root, or install them yourself"
 # Old lists name packages that the distribution's servers no longer have.
@@ -85,3 +88,4 @@ install_quietly "$chosen"
 # shellcheck disable=SC2086 # the paths are words
 left=$(missing_rows $lists)
 [ -z "$left" ] || fail "installed, yet still missing what these bring: $(echo $left)"
+"$here/busybox.sh" >/dev/null

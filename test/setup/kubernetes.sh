@@ -14,6 +14,10 @@ fail() {
 
 is_new_enough() {
   command -v "$1" >/dev/null || return 1
+  if [ "$1" = helm ]; then
+    helm version --short | grep -q '^v[4-9]'
+    return
+  fi
   found=$({ "$1" --version || "$1" version --client; } 2>/dev/null | grep -o -m 1 '[0-9][0-9]*\.[0-9][0-9.]*') || return 1
   printf '%s\n' "$OLDEST" "$found" | sort -V -C
 }
@@ -21,6 +25,7 @@ is_new_enough() {
 package_of() {
   case $1 in
     kubectl) echo "kubernetes-client=$VERSION" ;;
+    helm) echo "kubernetes-helm=4" ;;
     *) echo "kubernetes-server=$VERSION" ;;
   esac
 }
@@ -39,7 +44,7 @@ done
 
 if [ -n "$missing" ]; then
   command -v micromamba >/dev/null ||
-    fail "no$missing of Kubernetes $OLDEST or later on PATH: install it, or micromamba, which fetches it from conda-forge"
+    fail "not on PATH:$missing (Kubernetes $OLDEST or later, Helm 4); install them, or install micromamba, which fetches them from conda-forge"
   echo "setup: fetching$missing (unpacked into .setup, not installed)" >&2
   work=$(mktemp -d "$folder/unpacking.XXXXXX")
   trap 'rm -rf "$work"' EXIT

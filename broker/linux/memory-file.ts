@@ -1,0 +1,25 @@
+// A regular file that exists only in memory, so it needs no writable folder and works on a full disk.
+
+import { closeSync, writeSync } from "node:fs";
+import { getSystemErrorName } from "node:util";
+import koffi from "koffi";
+
+const MFD_CLOEXEC = 1;
+const memfdCreate: (name: string, flags: number) => number = koffi
+  .load("libc.so.6")
+  .func("int memfd_create(const char *, unsigned)");
+
+/** Opens a file that holds `text`, positioned at its start. */
+export function memoryFile(text: string): Disposable & { readonly descriptor: number } {
+  const descriptor = memfdCreate("input", MFD_CLOEXEC);
+  if (descriptor < 0) throw new Error(`memfd_create ${getSystemErrorName(-koffi.errno())}`);
+  const bytes = Buffer.from(text);
+  try {
+    for (let done = 0; done < bytes.length;)
+      done += writeSync(descriptor, bytes, done, bytes.length - done, done);
+  } catch (thrown) {
+    closeSync(descriptor);
+    throw thrown;
+  }
+  return { descriptor, [Symbol.dispose]: () => closeSync(descriptor) };
+}
