@@ -7,7 +7,7 @@ import koffi from "koffi";
 const MFD_CLOEXEC = 1;
 const memfdCreate: (name: string, flags: number) => number = koffi
   .load("libc.so.6")
-  .func("int memfd_create(const char *, unsigned)");
+  .func("int memfd_create(const char *, unsigned int)");
 
 /** Opens a file that holds `text`, positioned at its start. */
 export function memoryFile(text: string): Disposable & { readonly descriptor: number } {
