@@ -1,27 +1,32 @@
 # Every job of the project by its name; the work itself is in scripts, so that this page stays a list.
 SHELL := /bin/sh
 .DEFAULT_GOAL := help
-.PHONY: help setup build test test-full fresh-machine torture torture-containerd torture-cluster torture-long demo demo-gke demo-volcengine demo-cluster demo-reclaim demo-pools lint fmt check bench bench-compare fuzz package clean
+.PHONY: help setup build test test-kubernetes test-full fresh-machine torture torture-containerd torture-cluster torture-long demo demo-gke demo-volcengine demo-cluster demo-reclaim demo-pools lint fmt check bench bench-compare fuzz package clean
 export PATH := $(CURDIR)/node_modules/.bin:$(PATH):/usr/local/sbin:/usr/sbin:/sbin
 
 help: ## Show this list
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-18s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 
-setup: ## Install what the tests need and is missing: Debian packages, a kernel for the test guest, Kubernetes, npm packages
+setup: ## Install what the tests need and is missing: Debian packages, a kernel for the test guest, npm packages
 	@test/setup/apt.sh test
 	@test/setup/kernel.sh
-	@test/setup/kubernetes.sh kubectl kube-apiserver kube-controller-manager >/dev/null
 	@test/setup/npm.sh
 
 build: ## Leave dist/cocoon-net and dist/cocoon-ipam, ready to run (needs npm and gcc, and musl-tools for the fastest plugin)
 	@test/setup/npm.sh
 	@npm run --silent build
 
-test: setup build ## Run every test but the long ones (as root)
+test: setup build ## Run every test that needs only apt and npm, except the long ones (as root)
 	@TEST_SEED=$${TEST_SEED-20261121} test/setup/test.sh unit system
 
+test-kubernetes: setup build ## Run the tests that need Kubernetes 1.34 programs, from PATH or fetched with micromamba (as root)
+	@test/setup/kubernetes.sh kubectl kube-apiserver kube-controller-manager helm >/dev/null
+	@TEST_SEED=$${TEST_SEED-20261121} test/setup/lane.sh test/setup/test.sh kubernetes
+
 test-full: setup build ## Run every test, the long ones too (needs Go, to build a newer etcd)
-	@test/setup/test.sh unit system long
+	@test/setup/apt.sh full
+	@test/setup/kubernetes.sh kubectl kube-apiserver kube-controller-manager helm >/dev/null
+	@test/setup/test.sh unit system kubernetes long
 
 fresh-machine: setup ## Run `make demo` on bare Debian 12 and 13 systems of the last commit (as root, some minutes)
 	@vitest run --project long test/long/fresh-machine.test.ts --testNamePattern "make demo"

@@ -8,7 +8,7 @@ import { SummaryReporter } from "#test/setup/summary-reporter.ts";
  * about equally long, and wait for half of their time: two processors carry all three.
  */
 const LANES = {
-  "lane-one": ["cloud-e2e", "kubernetes", "packaging", "stores"],
+  "lane-one": ["cloud-e2e", "packaging", "stores"],
   "lane-two": ["conformance", "e2e", "kit", "system"],
   "lane-three": ["crash", "durability", "faults", "fuzz", "go-version", "torture"],
 } as const;
@@ -16,6 +16,8 @@ const LANES = {
 const ALONE_FOLDERS = ["bench", "containerd", "demo", "vm"];
 /** Folders of tests that take longer than the whole of `make test` may; `make test-full` runs them. */
 const LONG_FOLDERS = ["long"];
+/** Folders of tests that need Kubernetes programs, which apt does not have; `make test-kubernetes` runs them. */
+const KUBERNETES_FOLDERS = ["kubernetes"];
 
 /** Node keeps here what it has compiled: tests start it many hundred times, mostly from sources. */
 process.env["NODE_COMPILE_CACHE"] ??= `${import.meta.dirname}/node_modules/.cache/node`;
@@ -58,7 +60,12 @@ export default defineConfig({
         test: {
           name: "unit",
           include: ["test/**/*.test.ts"],
-          exclude: everyTestOf([...Object.values(LANES).flat(), ...ALONE_FOLDERS, ...LONG_FOLDERS]),
+          exclude: everyTestOf([
+            ...Object.values(LANES).flat(),
+            ...ALONE_FOLDERS,
+            ...KUBERNETES_FOLDERS,
+            ...LONG_FOLDERS,
+          ]),
           pool: "threads",
           maxWorkers: "100%",
           testTimeout: UNIT_LIMIT_MS,
@@ -71,7 +78,8 @@ export default defineConfig({
       oneByOne("lane-two", LANES["lane-two"], { limit: SYSTEM_LIMIT_MS, order: 2 }),
       oneByOne("lane-three", LANES["lane-three"], { limit: SYSTEM_LIMIT_MS, order: 3 }),
       oneByOne("alone", ALONE_FOLDERS, { limit: SYSTEM_LIMIT_MS, order: 4 }),
-      oneByOne("long", LONG_FOLDERS, { limit: LONG_LIMIT_MS, order: 5 }),
+      oneByOne("kubernetes", KUBERNETES_FOLDERS, { limit: SYSTEM_LIMIT_MS, order: 5 }),
+      oneByOne("long", LONG_FOLDERS, { limit: LONG_LIMIT_MS, order: 6 }),
     ],
   },
 });

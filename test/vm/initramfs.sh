@@ -15,7 +15,7 @@ MODULES="virtio_ring virtio virtio_pci_legacy_dev virtio_pci_modern_dev virtio_p
 tree=$(mktemp -d)
 trap 'rm -rf "$tree"' EXIT
 mkdir -p "$tree/bin" "$tree/dev" "$tree/proc" "$tree/sys" "$tree/etc" "$tree/tmp" "$tree/modules"
-cp "$(command -v busybox)" "$tree/bin/busybox"
+cp "$("$here/../setup/busybox.sh")" "$tree/bin/busybox"
 cp "$here/init" "$tree/init"
 cp "$here/lease" "$tree/lease"
 chmod 755 "$tree/init" "$tree/lease"
