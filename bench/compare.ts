@@ -15,7 +15,7 @@ import { ratiosTable } from "./table.ts";
 const ROOT = resolve(import.meta.dirname, "..");
 /** So many that one busy moment of the machine does not decide. */
 const PAIRS = 10;
-const USUAL_ROWS = ["guest-10", "guest-2000", "pods", "start-65536"];
+const USUAL_ROWS = ["vm-1", "vm-140", "pods-1", "restart"];
 const THIS = "this";
 
 const { values, positionals } = parseArgs({

@@ -8,7 +8,7 @@ const FOLDER = resolve(import.meta.dirname, "../dist/bench/programs");
 const LIMIT_MS = 600_000;
 
 /** Compiles `bench/<name>.c`; gives the executable's path. */
-export async function compile(name: string, compiler = "gcc"): Promise<string> {
+export async function compile(name: string): Promise<string> {
   const executable = join(FOLDER, name);
   const changed = globSync(join(import.meta.dirname, "*.[ch]")).map(
     (path) => statSync(path).mtimeMs,
@@ -20,7 +20,7 @@ export async function compile(name: string, compiler = "gcc"): Promise<string> {
   const own = `${executable}.${process.pid}`;
   const source = join(import.meta.dirname, `${name}.c`);
   const flags = ["-O2", "-Wall", "-Wextra", "-static"];
-  await run([compiler, ...flags, "-o", own, source], { limit: LIMIT_MS });
+  await run(["gcc", ...flags, "-o", own, source], { limit: LIMIT_MS });
   renameSync(own, executable);
   return executable;
 }

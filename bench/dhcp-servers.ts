@@ -1,16 +1,18 @@
-// The DHCP servers that compete: each in a namespace of its own, on a bridge of its own, with nothing leased yet.
+// The DHCP servers that compete: each in a namespace of its own, on a bridge of its own, with a full node of running VMs.
 
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { addBridge, joinByVeth, type NetworkNamespace, namespaces } from "#test/kit/namespaces.ts";
+import { addBridge, namespaces } from "#test/kit/namespaces.ts";
 import type { Running } from "#test/kit/process.ts";
+import { openTap } from "#test/kit/tap.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
+import { waitFor } from "#test/kit/wait-for.ts";
+import { Vms } from "./generator.ts";
 import { BRIDGE, type BenchNode, type BenchNodeOptions, GATEWAY, startNode } from "./node.ts";
 import { startPostgres } from "./postgres.ts";
 
-/** The guests' end of the veth pair whose other end is a port of the bridge. */
-export const GUEST_LINK = "eth0";
-const PORT_LINK = "guest0";
+/** The VMs that every server has served before it is measured. */
+export const FULL_NODE = 140;
 const PREFIX_LENGTH = 15;
 const POOL = ["10.90.0.2", "10.91.255.254"];
 const KEA_SCHEMA = "/usr/share/kea/scripts/pgsql/dhcpdb_create.pgsql";
@@ -18,8 +20,7 @@ const KEA_SCHEMA = "/usr/share/kea/scripts/pgsql/dhcpdb_create.pgsql";
 export interface DhcpServer extends AsyncDisposable {
   /** Every process that takes part in an answer. */
   pids(): readonly number[];
-  /** Where {@link GUEST_LINK} is. */
-  readonly guests: NetworkNamespace;
+  readonly vms: Vms;
   /** SIGKILL, and waits for its end. */
   kill(): Promise<void>;
   /** Again, with the leases that it had. */
@@ -32,12 +33,13 @@ export async function startOurs(
 ): Promise<DhcpServer & { readonly node: BenchNode }> {
   await using undo = new AsyncDisposableStack();
   const node = undo.use(await startNode(options));
-  await plugIn(node.namespace, node.containers);
+  const vms = undo.use(new Vms(node.namespace, { isolate: false }));
+  await vms.fill(FULL_NODE);
   const kept = undo.move();
   return {
     node,
     pids: () => [node.broker.pid()],
-    guests: node.containers,
+    vms,
     kill: () => node.broker.kill(),
     start: () => node.broker.start(),
     [Symbol.asyncDispose]: () => kept.disposeAsync(),
@@ -55,19 +57,27 @@ type Prepare = (folder: string, undo: AsyncDisposableStack) => Promise<Service>;
 const startOther = (prepare: Prepare) => async (): Promise<DhcpServer> => {
   await using undo = new AsyncDisposableStack();
   const { path: folder } = undo.use(await temporaryFolder());
-  const net = undo.use(await namespaces("node", "guests"));
+  const net = undo.use(await namespaces("node"));
   await addBridge(net.node, BRIDGE, `${GATEWAY}/${PREFIX_LENGTH}`);
-  await plugIn(net.node, net.guests);
+  // The bridge keeps its MAC when ports go, and has a carrier when the server starts.
+  await net.node.exec(["ip", "link", "set", BRIDGE, "address", "02:cc:00:00:00:01"]);
+  undo.use(openTap({ namespace: net.node, bridge: BRIDGE }));
+  await waitFor(
+    async () => (await net.node.exec(["ip", "link", "show", BRIDGE])).includes("state UP"),
+    { what: "the bridge's carrier" },
+  );
+  const vms = undo.use(new Vms(net.node, { isolate: true }));
   const { command, behind = () => [] } = await prepare(folder, undo);
   const env = { KEA_PIDFILE_DIR: folder, KEA_LOCKFILE_DIR: folder };
   const spawn = (): Running => net.node.spawn(command, { env });
   let server = spawn();
   const kill = (): PromiseLike<void> => server[Symbol.asyncDispose]();
   undo.defer(kill);
+  await vms.fill(FULL_NODE);
   const kept = undo.move();
   return {
     pids: () => [server.pid, ...behind()],
-    guests: net.guests,
+    vms,
     kill: async () => kill(),
     start: async () => void (server = spawn()),
     [Symbol.asyncDispose]: () => kept.disposeAsync(),
@@ -113,12 +123,4 @@ async function keaCommand(
   const path = join(folder, "kea.json");
   await writeFile(path, JSON.stringify(conf));
   return ["kea-dhcp4", "-c", path];
-}
-
-/** Gives the guests a port of the server's bridge. */
-async function plugIn(node: NetworkNamespace, guests: NetworkNamespace): Promise<void> {
-  await joinByVeth(
-    { namespace: node, link: PORT_LINK, bridge: BRIDGE },
-    { namespace: guests, link: GUEST_LINK },
-  );
 }

@@ -2,18 +2,14 @@
 
 import { join } from "node:path";
 import { type BrokerProcess, startBroker } from "#test/kit/broker-process.ts";
-import { startEtcd } from "#test/kit/etcd-server.ts";
 import { type NetworkNamespace, namespaces } from "#test/kit/namespaces.ts";
 import { layOutNode } from "#test/kit/node.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
-import { waitFor } from "#test/kit/wait-for.ts";
 
-/** 131,070 addresses: twice what the largest case holds. */
+/** Large enough that no row runs out of addresses. */
 export const SUBNET = "10.90.0.0/15";
 export const GATEWAY = "10.90.0.1";
 export const BRIDGE = "cni0";
-/** Few lines in the log; and any number of guests behind one port of the bridge, as the generators of load are. */
-const SETTINGS = { COCOON_NET_LOG_LEVEL: "warn", COCOON_NET_DHCP_LEASES_PER_PORT: "0" };
 
 export interface BenchNode extends AsyncDisposable {
   readonly broker: BrokerProcess;
@@ -29,16 +25,8 @@ export interface BenchNode extends AsyncDisposable {
 }
 
 export interface BenchNodeOptions {
-  /** Added to the broker's environment. */
-  readonly env?: Record<string, string>;
   /** Folder of the build that is measured; this checkout's when absent. */
   readonly dist?: string;
-  /** Further flags of `adopt`. */
-  readonly adopt?: readonly string[];
-  /** A member of a cluster whose etcd runs beside it. */
-  readonly member?: boolean;
-  /** Somebody else's rules stand in the legacy backend of iptables, so that the broker's go there too. */
-  readonly legacyFirewall?: boolean;
   /** A command that becomes the broker, its words behind it. */
   readonly under?: readonly string[];
 }
@@ -53,25 +41,12 @@ export async function startNode(options: BenchNodeOptions = {}): Promise<BenchNo
     namespace: net.node,
     folder,
     bridge: BRIDGE,
-    env: { ...SETTINGS, ...options.env },
   });
-  if (options.legacyFirewall === true)
-    await net.node.exec(["iptables-legacy", "-A", "INPUT", "-i", "lo", "-j", "ACCEPT"]);
-  if (options.member === true) {
-    const { members } = undo.use(
-      await startEtcd({ at: [{ namespace: net.node, ip: "127.0.0.1" }] }),
-    );
-    node.env["COCOON_NET_STORE"] = `etcd://${members[0].address}`;
-    await node.cocoonNet("cluster", "init", "--parent", SUBNET);
-  }
   const platform = ["--platform", "local", "--subnet", SUBNET, "--node-name", "bench"];
-  await node.cocoonNet("adopt", ...platform, ...(options.adopt ?? []));
+  // A node that `init` sets up manages its firewall rules.
+  await node.cocoonNet("adopt", ...platform, "--manage-iptables");
   const command = [...(options.under ?? []), ...node.command];
   const broker = undo.use(await startBroker({ ...node, command }));
-  if (options.member === true)
-    await waitFor(async () => (await node.cocoonNet("status")).includes("member of"), {
-      what: "the node to be a member",
-    });
   const { socket, state } = node.paths;
   const spool = join(state, "spool");
   const ipam = { type: "cocoon-ipam", socket, spool };

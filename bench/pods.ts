@@ -1,13 +1,9 @@
 // Who gives containers their addresses: plugins that a runtime could call, each with what stands behind it.
 
-import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { cCompiler } from "#packaging/compiler.ts";
-import { run, start } from "#test/kit/process.ts";
+import { run } from "#test/kit/process.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
-import { waitFor } from "#test/kit/wait-for.ts";
-import { fill } from "./client.ts";
 import { compile } from "./compiled.ts";
 import { median } from "./median.ts";
 import { type BenchNodeOptions, SUBNET, startNode } from "./node.ts";
@@ -59,12 +55,8 @@ export async function called(starting: Promise<Plugin>, { count, crowd }: Calls)
   };
 }
 
-export async function cocoonIpam(
-  options: BenchNodeOptions & { dist: string },
-  leases = 0,
-): Promise<Plugin> {
+export async function cocoonIpam(options: BenchNodeOptions & { dist: string }): Promise<Plugin> {
   const node = await startNode(options);
-  await fill(node, 0, leases);
   return {
     path: join(options.dist, "cocoon-ipam"),
     conf: node.conf,
@@ -73,30 +65,14 @@ export async function cocoonIpam(
   };
 }
 
-/** The least that a durable answer of another process can take: two small C programs and one flush. */
-export async function leastPlugin(): Promise<Plugin> {
-  await using undo = new AsyncDisposableStack();
-  const { path: folder } = undo.use(await temporaryFolder());
-  // Both start with the same C library then.
-  const path = await compile("forwarder", cCompiler());
-  const socket = join(folder, "socket");
-  undo.use(start([path, socket, join(folder, "page")]));
-  const conf = JSON.stringify({ cniVersion: "1.0.0", name: "bench", ipam: { socket } });
-  await waitFor(() => existsSync(socket), { what: "the answering program" });
-  return plugin(path, conf, undo.move());
-}
-
 export async function hostLocal(): Promise<Plugin> {
   const folder = await temporaryFolder();
   const ipam = { type: "host-local", dataDir: folder.path, ranges: [[{ subnet: SUBNET }]] };
   const conf = JSON.stringify({ cniVersion: "1.0.0", name: "bench", type: "bridge", ipam });
-  return plugin(join(STOCK_PLUGINS, "host-local"), conf, folder);
+  return {
+    path: join(STOCK_PLUGINS, "host-local"),
+    conf,
+    netns: "/proc/self/ns/net",
+    [Symbol.asyncDispose]: () => folder[Symbol.asyncDispose](),
+  };
 }
-
-/** One that does not look at its container. */
-const plugin = (path: string, conf: string, behind: AsyncDisposable): Plugin => ({
-  path,
-  conf,
-  netns: "/proc/self/ns/net",
-  [Symbol.asyncDispose]: () => behind[Symbol.asyncDispose](),
-});

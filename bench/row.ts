@@ -50,3 +50,9 @@ export const atLeast = (limit: number, unit: string, found: Goal["found"]): Goal
   ...atMost(limit, unit, found),
   bound: "at least",
 });
+
+/** The product's figure divided by a peer's. */
+export const against =
+  (peer: string, figure: string): Goal["found"] =>
+  (of) =>
+    of(OURS, figure) / of(peer, figure);

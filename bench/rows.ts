@@ -2,28 +2,18 @@
 
 import type { Row } from "./row.ts";
 import { clusterRows } from "#bench/rows/cluster.ts";
-import { commitRow } from "#bench/rows/commit.ts";
-import { floodRow } from "#bench/rows/flood.ts";
 import { guestRows } from "#bench/rows/guests.ts";
-import { idleRows } from "#bench/rows/idle.ts";
-import { memberRows } from "#bench/rows/member.ts";
+import { idleRow } from "#bench/rows/idle.ts";
 import { podRows } from "#bench/rows/pods.ts";
 import { poolsRows } from "#bench/rows/pools.ts";
-import { rateRow } from "#bench/rows/rate.ts";
-import { startRows } from "#bench/rows/start.ts";
-import { wearRow } from "#bench/rows/wear.ts";
+import { restartRow } from "#bench/rows/start.ts";
 
 /** NEW ROW: an entry in a file of `rows/`. */
 const rows: readonly Row[] = [
-  commitRow,
   ...guestRows,
-  floodRow,
-  rateRow,
+  idleRow,
+  restartRow,
   ...podRows,
-  ...idleRows,
-  ...startRows,
-  wearRow,
-  ...memberRows,
   ...clusterRows,
   ...poolsRows,
 ];

@@ -1,18 +1,21 @@
-// `node bench/run.ts [--rounds N] [--results FOLDER] [--print] [ROW...]`: measures rows, and prints every goal with what was found.
-// All when none is named; `guest` names every row that begins so. With --print it measures nothing, and prints what is kept.
+// `node bench/run.ts [--rounds N] [--results FOLDER] [--no-peers] [--print] [--docs] [ROW...]` measures rows and prints the results.
+// ROW is a name or the start of names. --print shows saved results without measuring. --docs updates docs/performance.md.
 
+import { readFileSync, writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { DIST } from "#test/kit/broker-process.ts";
 import { type Sample, alternate } from "./alternate.ts";
 import { OURS, type Row } from "./row.ts";
 import { rowsNamed } from "./rows.ts";
-import { RESULTS, circumstances, readSamples, samplesFile } from "./samples.ts";
-import { figuresTable, goalsTable } from "./table.ts";
+import { RESULTS, circumstances, machine, readSamples, samplesFile } from "./samples.ts";
+import { figuresTable, goalsTable, summaryTable } from "./table.ts";
 
 const { values, positionals } = parseArgs({
   options: {
     rounds: { type: "string" },
     results: { type: "string", default: RESULTS },
+    "no-peers": { type: "boolean", default: false },
+    docs: { type: "boolean", default: false },
     print: { type: "boolean", default: false },
   },
   allowPositionals: true,
@@ -32,6 +35,18 @@ for (const row of rows) {
   if (samples.length > 0) process.stdout.write(`\n${row.title}\n\n${figuresTable(samples)}\n`);
 }
 process.stdout.write(`\n${goalsTable(rows, samplesOf)}\n`);
+if (values.docs) writeDocs();
+
+/** Replaces the marked part of the page by the saved results of all rows. */
+function writeDocs(): void {
+  const page = new URL("../docs/performance.md", import.meta.url);
+  const results = `\n\n${summaryTable(rowsNamed([]), samplesOf)}\n\nMeasured on ${machine()}.\n\n`;
+  const marked = /(?<=<!-- results -->).*(?=<!-- end of results -->)/s;
+  writeFileSync(
+    page,
+    readFileSync(page, "utf8").replace(marked, () => results),
+  );
+}
 
 /** A row that fails keeps no other from being measured. */
 async function measure(row: Row): Promise<void> {
@@ -43,7 +58,7 @@ async function measure(row: Row): Promise<void> {
     if (interrupted) throw new Error("interrupted");
   };
   const rounds = values.rounds === undefined ? row.rounds : Number(values.rounds);
-  const contestants = { [OURS]: () => row.ours(DIST), ...row.peers };
+  const contestants = { [OURS]: () => row.ours(DIST), ...(values["no-peers"] ? {} : row.peers) };
   try {
     await alternate({ ...row, rounds }, contestants, keep);
   } catch (error) {

@@ -26,12 +26,13 @@ export function readSamples(folder: string, row: string): readonly Sample[] {
 
 const pathOf = (folder: string, row: string): string => join(folder, `${row}.jsonl`);
 
-export function circumstances(): string {
+export const circumstances = (): string =>
+  `${new Date().toISOString()}; commit ${commit()}; ${machine()}`;
+
+export function machine(): string {
   const system = /^PRETTY_NAME="(.*)"$/m.exec(readFileSync("/etc/os-release", "utf8"))?.[1];
   const memory = `${Math.round(totalmem() / 1024 ** 3)} GiB`;
   return [
-    new Date().toISOString(),
-    `commit ${commit()}`,
     `${cpus().length} × ${cpus()[0]?.model ?? "unknown processor"}, ${memory}`,
     `${system ?? "unknown system"}, Linux ${release()}, Node ${process.version}`,
   ].join("; ");

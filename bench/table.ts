@@ -2,7 +2,7 @@
 
 import type { Sample } from "./alternate.ts";
 import { median } from "./median.ts";
-import type { Goal, Of, Row } from "./row.ts";
+import { type Goal, OURS, type Of, type Row } from "./row.ts";
 
 /** What each contestant came to: the median of its samples. */
 export function figuresTable(samples: readonly Sample[]): string {
@@ -52,6 +52,45 @@ export function goalsTable(
   return table([head, ...lines]);
 }
 
+/** The table of docs/performance.md: one line for each measured row. */
+export function summaryTable(
+  rows: readonly Row[],
+  samplesOf: (row: string) => readonly Sample[],
+): string {
+  const lines = rows.flatMap((row) => {
+    const samples = samplesOf(row.name);
+    if (samples.length === 0) return [];
+    const names = headlineFigures(row, samples);
+    const result = (found: Goal["found"]): number => median(inRounds(samples, found, row.together));
+    const valuesOf = (contestant: string): string =>
+      names
+        .map((name) => result((of) => of(contestant, name)))
+        .map((value) => (Number.isNaN(value) ? "-" : figure(value)))
+        .join(" / ");
+    const peers = Object.keys(row.peers).map((peer) => `${peer} ${valuesOf(peer)}`);
+    const missed = Object.entries(row.goals)
+      .filter(([, goal]) => !isKept(goal, result(goal.found)))
+      .map(([what, { bound, limit, unit }]) => `${what}: ${bound} ${limit} ${unit}`);
+    return [
+      [
+        `\`${row.name}\``,
+        `${row.title} (${names.join(" / ")})`,
+        valuesOf(OURS),
+        peers.join("; "),
+        missed.join("; "),
+      ],
+    ];
+  });
+  return table([["row", "what", OURS, "compared with", "missed goal"], ...lines]);
+}
+
+/** The figures that a row's goals read. A row without goals shows all its figures. */
+function headlineFigures({ goals }: Row, samples: readonly Sample[]): readonly string[] {
+  const read = new Set<string>();
+  for (const { found } of Object.values(goals)) found((_, name) => read.add(name).size);
+  return read.size > 0 ? [...read] : figuresOf(samples);
+}
+
 const isKept = ({ bound, limit }: Goal, found: number): boolean =>
   bound === "at most" ? found <= limit : found >= limit;
 
@@ -77,8 +116,9 @@ function spread(values: readonly number[]): string {
 
 /** Digits that mean something: three, or two of what is small. */
 function figure(value: number): string {
+  if (value === 0) return "0";
   const size = Math.abs(value);
-  if (size > 0 && size < 0.1) return value.toPrecision(2);
+  if (size < 0.1) return value.toPrecision(2);
   if (size >= 100) return Math.round(value).toLocaleString("en");
   return value.toFixed(size >= 10 ? 1 : 2);
 }

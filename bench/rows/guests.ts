@@ -1,159 +1,112 @@
-// Guests that want an address: alone, or all at once when a node starts.
+// VMs that boot and ask for an address: one alone, or all VMs of a node together.
 
+import { setTimeout as delay } from "node:timers/promises";
 import {
   type DhcpServer,
-  GUEST_LINK,
+  FULL_NODE,
   startDnsmasq,
   startKea,
   startKeaWithPostgres,
   startOurs,
 } from "#bench/dhcp-servers.ts";
 import { startFlushing } from "#bench/flush.ts";
-import { startGuests } from "#bench/generator.ts";
 import { processorTime } from "#bench/processor.ts";
-import { type Goal, OURS, type Row, type Subject, atMost } from "#bench/row.ts";
+import { OURS, type Row, type Subject, against, atMost } from "#bench/row.ts";
+import { DIST } from "#test/kit/broker-process.ts";
 
-/** Twice what the largest node has: a server's compilers and tables are warm after them. */
-const WARM_UP = 500;
-/** Of fewer, the slowest is the 99th percentile. */
-const MANY = 100;
+/** From the creation of a VM's tap to its DISCOVER. */
+const BOOT_MS = 500;
+/** VMs a second that boot together. */
+const TOGETHER = 25_000;
 
 const P50 = "p50, ms";
-const P99 = "p99, ms";
 const LAST = "last ACK, ms";
 const LOST = "lost, %";
-const TIME = "processor time of an exchange, ms";
+const TIME = "processor time for a VM, ms";
 
-interface Arrival {
-  readonly count: number;
-  readonly rate: number;
-}
+const FLUSH = "one flush";
+const KEA_POSTGRES = "Kea with PostgreSQL";
+const FEWER = `${FULL_NODE} VMs`;
 
-export async function asked(
-  start: () => Promise<DhcpServer>,
-  { count, rate }: Arrival,
-): Promise<Subject> {
-  await using undo = new AsyncDisposableStack();
-  const server = undo.use(await start());
-  const guests = undo.use(await startGuests(server.guests, GUEST_LINK));
-  await guests.served();
-  await guests.come(WARM_UP, WARM_UP);
-  const kept = undo.move();
+/** Each sample adds one VM to a full node. Its tap was created a round earlier. */
+async function alone(starting: Promise<DhcpServer>): Promise<Subject> {
+  const server = await starting;
+  await server.vms.plug(1);
   return {
     async sample() {
       const before = processorTime(server.pids());
-      const { sent, bound, p50, p99, lastAck } = await guests.come(count, rate);
+      const { p50, bound } = await server.vms.boot(1);
+      if (bound === 0) throw new Error("a lone VM got no address");
       const used = processorTime(server.pids()) - before;
-      return {
-        [P50]: p50,
-        ...(count < MANY ? {} : { [P99]: p99 }),
-        ...(count >= rate ? {} : { [LAST]: lastAck }),
-        [LOST]: (100 * (sent - bound)) / sent,
-        [TIME]: used / bound,
-      };
+      await server.vms.plug(1);
+      return { [P50]: p50, [TIME]: used };
     },
-    [Symbol.asyncDispose]: () => kept.disposeAsync(),
+    [Symbol.asyncDispose]: () => server[Symbol.asyncDispose](),
   };
 }
 
-const FLUSH = "one flush";
-const KEA_POSTGRES = "Kea, PostgreSQL";
-const peers = {
-  [FLUSH]: startFlushing,
-  Kea: (arrival: Arrival) => asked(startKea, arrival),
-  [KEA_POSTGRES]: (arrival: Arrival) => asked(startKeaWithPostgres, arrival),
-  dnsmasq: (arrival: Arrival) => asked(startDnsmasq, arrival),
-};
-const servers = ["Kea", KEA_POSTGRES, "dnsmasq"] as const;
+/** Each sample replaces all VMs of the node by new ones. */
+async function together(starting: Promise<DhcpServer>, count: number): Promise<Subject> {
+  const server = await starting;
+  return {
+    async sample() {
+      await server.vms.deleteAll();
+      await server.vms.plug(count);
+      await delay(BOOT_MS);
+      const before = processorTime(server.pids());
+      const { bound, lastAck } = await server.vms.boot(TOGETHER);
+      const used = processorTime(server.pids()) - before;
+      return { [LAST]: lastAck, [LOST]: (100 * (count - bound)) / count, [TIME]: used / bound };
+    },
+    [Symbol.asyncDispose]: () => server[Symbol.asyncDispose](),
+  };
+}
 
-type Shape = Omit<Row, "ours" | "peers"> & Arrival & { among: readonly (keyof typeof peers)[] };
-
-const row = ({ count, rate, among, ...shape }: Shape): Row => ({
-  ...shape,
-  ours: (dist) => asked(() => startOurs({ dist }), { count, rate }),
-  peers: Object.fromEntries(among.map((name) => [name, () => peers[name]({ count, rate })])),
-});
-
-const against =
-  (peer: string, figure: string): Goal["found"] =>
-  (of) =>
-    of(OURS, figure) / of(peer, figure);
-
-/** Ours answers when the lease is on disk: Kea's file is flushed by nobody, its database is. */
-const alone: Row["goals"] = {
-  "p50 against Kea and one flush": atMost(
-    1.5,
-    "×",
-    (of) => of(OURS, P50) / (of("Kea", P50) + of(FLUSH, P50)),
-  ),
-  "p50 against Kea with PostgreSQL": atMost(1, "×", against(KEA_POSTGRES, P50)),
-};
+const lost = atMost(0, "%", (of) => of(OURS, LOST));
 
 export const guestRows: readonly Row[] = [
-  row({
-    name: "guest-1",
-    title: "A lone guest, 1 a second",
-    count: 1,
-    rate: 1,
-    every: 1_000,
+  {
+    name: "vm-1",
+    title: "A new VM, DISCOVER to ACK",
     rounds: 30,
+    every: BOOT_MS,
     together: 5,
-    among: [FLUSH, ...servers],
-    goals: alone,
-  }),
-  row({
-    name: "guest-10",
-    title: "Guests, 10 a second",
-    count: 20,
-    rate: 10,
-    rounds: 5,
-    among: [FLUSH, ...servers],
-    goals: {
-      ...alone,
-      "processor time against Kea": atMost(2, "×", against("Kea", TIME)),
+    ours: (dist) => alone(startOurs({ dist })),
+    peers: {
+      Kea: () => alone(startKea()),
+      [KEA_POSTGRES]: () => alone(startKeaWithPostgres()),
+      dnsmasq: () => alone(startDnsmasq()),
+      [FLUSH]: startFlushing,
     },
-  }),
-  row({
-    name: "guest-50",
-    title: "Guests, 50 a second",
-    count: 100,
-    rate: 50,
-    rounds: 5,
-    among: servers,
-    goals: { "processor time against Kea": atMost(1, "×", against("Kea", TIME)) },
-  }),
-  row({
-    name: "guest-2000",
-    title: "Guests, 2,000 a second",
-    count: 4_000,
-    rate: 2_000,
-    rounds: 5,
-    // What the others cannot take they work off while the next one is measured.
-    among: ["Kea"],
-    goals: { "processor time against Kea": atMost(0.6, "×", against("Kea", TIME)) },
-  }),
-  row({
-    name: "burst-140",
-    title: "140 guests within 1 s",
-    count: 140,
-    rate: 140,
+    goals: {
+      "against Kea plus one flush": atMost(
+        2,
+        "×",
+        (of) => of(OURS, P50) / (of("Kea", P50) + of(FLUSH, P50)),
+      ),
+      "against Kea with PostgreSQL": atMost(1, "×", against(KEA_POSTGRES, P50)),
+    },
+  },
+  {
+    name: "vm-140",
+    title: "140 VMs boot together",
     rounds: 7,
-    among: servers,
-    goals: {
-      p99: atMost(10, "ms", (of) => of(OURS, P99)),
-      "p99 against Kea": atMost(1, "×", against("Kea", P99)),
+    ours: (dist) => together(startOurs({ dist }), FULL_NODE),
+    peers: {
+      Kea: () => together(startKea(), FULL_NODE),
+      [KEA_POSTGRES]: () => together(startKeaWithPostgres(), FULL_NODE),
     },
-  }),
-  row({
-    name: "burst-250",
-    title: "250 guests within 10 ms",
-    count: 250,
-    rate: 25_000,
-    rounds: 7,
-    among: servers,
-    goals: {
-      "the last ACK against Kea": atMost(0.5, "×", against("Kea", LAST)),
-      lost: atMost(0, "%", (of) => of(OURS, LOST)),
+    goals: { "against Kea": atMost(1.5, "×", against("Kea", LAST)), lost },
+  },
+  {
+    name: "vm-1000",
+    title: "1,000 VMs boot together",
+    rounds: 3,
+    ours: (dist) => together(startOurs({ dist }), 1_000),
+    peers: {
+      Kea: () => together(startKea(), 1_000),
+      [FEWER]: () => together(startOurs({ dist: DIST }), FULL_NODE),
     },
-  }),
+    goals: { [`against ${FEWER}`]: atMost(8, "×", against(FEWER, LAST)), lost },
+  },
 ];

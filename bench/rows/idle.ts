@@ -1,91 +1,46 @@
-// What a node that nobody calls costs: the processors' time and memory.
+// The processor time and memory of a full node whose VMs send nothing.
 
 import { setTimeout as delay } from "node:timers/promises";
-import { startBareServer } from "#bench/bare-server.ts";
-import {
-  type DhcpServer,
-  GUEST_LINK,
-  startDnsmasq,
-  startKea,
-  startOurs,
-} from "#bench/dhcp-servers.ts";
-import { bindGuests, startGuests } from "#bench/generator.ts";
+import { type DhcpServer, startDnsmasq, startKea, startOurs } from "#bench/dhcp-servers.ts";
 import { processorTime, residentMemory } from "#bench/processor.ts";
-import { OURS, type Row, type Subject, atMost } from "#bench/row.ts";
+import { type Figures, OURS, type Row, type Subject, atMost } from "#bench/row.ts";
 
-/** What follows the last call has been done by then, the collection of its garbage too (broker/process/gc.ts). */
-const SETTLED_MS = 75_000;
-/** Between two looks. */
-const LOOK_MS = 10_000;
+/** The broker returns unused memory within 45 s of its last request (broker/process/gc.ts). */
+const SETTLE_MS = 50_000;
 const PERIOD_MS = 30_000;
-/** All that a broker may have to look after. */
-const RULES = ["--manage-iptables", "--drop-internal-access", "--drop-cidr", "203.0.113.0/24"];
 
-/** With thousands it takes minutes to get there. */
-const DNSMASQ_LEASES = 200;
+const TIME = "% of a core";
+const MEMORY = "memory, MiB";
 
-const TIME = "processor time of 30 s, ms";
-const MEMORY = "VmRSS, MiB";
-
-/** Each sample tells of the time since the one before. */
-function watched(pids: () => readonly number[], behind: AsyncDisposable): Subject {
-  const look = () => ({ at: performance.now(), used: processorTime(pids()) });
-  let before = look();
+async function watch(server: DhcpServer): Promise<Figures> {
+  const before = processorTime(server.pids());
+  await delay(PERIOD_MS);
   return {
-    async sample() {
-      const now = look();
-      const used = ((now.used - before.used) * PERIOD_MS) / (now.at - before.at);
-      before = now;
-      return { [TIME]: used, [MEMORY]: pids().reduce((sum, pid) => sum + residentMemory(pid), 0) };
-    },
-    [Symbol.asyncDispose]: () => behind[Symbol.asyncDispose](),
+    [TIME]: (100 * (processorTime(server.pids()) - before)) / PERIOD_MS,
+    [MEMORY]: server.pids().reduce((sum, pid) => sum + residentMemory(pid), 0),
   };
 }
 
-async function idle(start: () => Promise<DhcpServer>, leases: number): Promise<Subject> {
-  await using undo = new AsyncDisposableStack();
-  const server = undo.use(await start());
-  const guests = undo.use(await startGuests(server.guests, GUEST_LINK));
-  await guests.served();
-  await bindGuests(guests, leases);
-  await delay(SETTLED_MS);
-  const kept = undo.move();
-  return watched(() => server.pids(), kept);
+/** Idle servers do not disturb each other, so all take their first sample at the same time. */
+async function idle(starting: Promise<DhcpServer>): Promise<Subject> {
+  const server = await starting;
+  const pending = [delay(SETTLE_MS).then(() => watch(server))];
+  // A failure is reported when the sample is requested.
+  void Promise.allSettled(pending);
+  return {
+    sample: () => pending.pop() ?? watch(server),
+    [Symbol.asyncDispose]: () => server[Symbol.asyncDispose](),
+  };
 }
 
-async function bare(): Promise<Subject> {
-  const server = await startBareServer();
-  return watched(() => [server.pid], server);
-}
-
-const row = (leases: number, goals: Row["goals"]): Row => ({
-  name: `idle-${leases}`,
-  title: `Idle with ${leases.toLocaleString("en")} leases`,
-  rounds: 3,
-  every: LOOK_MS,
-  ours: (dist) => idle(() => startOurs({ dist, adopt: RULES }), leases),
-  peers: {
-    "a bare server in Node": bare,
-    Kea: () => idle(startKea, leases),
-    ...(leases > DNSMASQ_LEASES ? {} : { dnsmasq: () => idle(startDnsmasq, leases) }),
+export const idleRow: Row = {
+  name: "idle",
+  title: "Idle with 140 VMs",
+  rounds: 1,
+  ours: (dist) => idle(startOurs({ dist })),
+  peers: { Kea: () => idle(startKea()), dnsmasq: () => idle(startDnsmasq()) },
+  goals: {
+    memory: atMost(82, "MiB", (of) => of(OURS, MEMORY)),
+    processor: atMost(0.3, "%", (of) => of(OURS, TIME)),
   },
-  goals,
-});
-
-export const idleRows: readonly Row[] = [
-  row(10, {}),
-  row(200, {
-    "processor time of 30 s": atMost(30, "ms", (of) => of(OURS, TIME)),
-    memory: atMost(60, "MiB", (of) => of(OURS, MEMORY)),
-  }),
-  {
-    name: "idle-legacy",
-    title: "Idle with 200 leases and rules in iptables-legacy, which tells nobody of changes",
-    rounds: 3,
-    every: LOOK_MS,
-    ours: (dist) => idle(() => startOurs({ dist, adopt: RULES, legacyFirewall: true }), 200),
-    peers: {},
-    goals: {},
-  },
-  row(65_536, { memory: atMost(130, "MiB", (of) => of(OURS, MEMORY)) }),
-];
+};

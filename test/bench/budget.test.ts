@@ -4,8 +4,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
-import { GUEST_LINK, startOurs } from "#bench/dhcp-servers.ts";
-import { startGuests } from "#bench/generator.ts";
+import { startOurs } from "#bench/dhcp-servers.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
 import { startBroker } from "#test/kit/broker-process.ts";
 import { namespaces } from "#test/kit/namespaces.ts";
@@ -70,12 +69,12 @@ describe("the native plugin's ADD", () => {
 test("a guest alone costs the broker one sync and few calls to the kernel", async () => {
   await using folder = await temporaryFolder();
   await using server = await startOurs({});
+  await server.vms.plug(GUESTS.count);
   const file = join(folder.path, "calls");
   const strace = ["/usr/bin/strace", "-f", "-e", `trace=${TRACED}`, "-o", file];
-  await using tracer = server.guests.spawn([...strace, "-p", ...server.pids().map(String)]);
+  await using tracer = server.node.namespace.spawn([...strace, "-p", ...server.pids().map(String)]);
   await waitFor(() => tracer.stderr().includes("attached"), { what: "strace" });
-  await using guests = await startGuests(server.guests, GUEST_LINK);
-  const { bound } = await guests.come(GUESTS.count, GUESTS.rate);
+  const { bound } = await server.vms.boot(GUESTS.rate);
   expect(bound).toBeGreaterThan(0);
   const text = await readFile(file, "utf8");
   const calls = text.split("\n").filter((line) => /^\d+ +\w+\(/.test(line));

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import type { Sample } from "#bench/alternate.ts";
 import { type Goal, type Row, atLeast, atMost } from "#bench/row.ts";
-import { goalsTable, ratiosTable } from "#bench/table.ts";
+import { goalsTable, ratiosTable, summaryTable } from "#bench/table.ts";
 
 const samplesOf = (values: Readonly<Record<string, readonly number[]>>): Sample[] =>
   Object.entries(values).flatMap(([contestant, own]) =>
@@ -50,4 +50,14 @@ test.each([
 ])("a goal of %j with %j", (goal, values, verdict) => {
   const [name, , , , kept] = cellsOf(goalsTable([rowWith(goal)], () => samplesOf(values)));
   expect([name, kept]).toEqual(["row", verdict]);
+});
+
+test.each([
+  [3, ""],
+  [2, "compared: at most 2 ms"],
+])("the summary shows the peers and names a missed goal of %d ms", (limit, missed) => {
+  const row = rowWith(atMost(limit, "ms", (of) => of("cocoon-net", "ms")));
+  const samples = samplesOf({ "cocoon-net": [1, 3, 9], Kea: [2, 2, 2] });
+  const table = summaryTable([{ ...row, peers: { Kea: () => row.ours("") } }], () => samples);
+  expect(cellsOf(table)).toEqual(["`row`", "A row (ms)", "3.00", "Kea 2.00", missed]);
 });

@@ -19,6 +19,6 @@ test.each(rowsNamed([]).map((row) => [row.name, row] as const))("%s", async (nam
 });
 
 test("a build is compared with itself", async () => {
-  const compare = [join(ROOT, "bench/compare.ts"), "--rounds", "1", "--built", ROOT, "start-200"];
-  expect(await run([process.execPath, ...compare], { limit: LIMIT_MS })).toContain("READY=1");
+  const compare = [join(ROOT, "bench/compare.ts"), "--rounds", "1", "--built", ROOT, "restart"];
+  expect(await run([process.execPath, ...compare], { limit: LIMIT_MS })).toContain("first ACK");
 });
