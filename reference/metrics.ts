@@ -2,6 +2,7 @@
 
 import type { Registry } from "prom-client";
 import { createMetrics } from "#broker/telemetry/metrics.ts";
+import { registerProblems } from "#broker/telemetry/problem-metrics.ts";
 import { createServerMetrics } from "#serve/access/metrics.ts";
 import { code, table } from "./table.ts";
 
@@ -36,6 +37,11 @@ export async function metricsReference(): Promise<string> {
     dhcpReceived: {},
     dhcpDropped: new Map(),
   }));
+  registerProblems(
+    broker.registry,
+    async () => [],
+    () => ({ trend: "unknown", text: "" }),
+  );
   // Some metrics are registered at the first scrape.
   await broker.text();
   const server = createServerMetrics(() => ({ pools: [], requests: 0, watches: 0 }));

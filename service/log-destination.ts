@@ -22,13 +22,15 @@ export interface LogDestination {
  */
 export function createLogDestination(
   write: (bytes: Buffer) => number = writePatiently,
+  style: (json: string) => string = (json) => json,
 ): LogDestination {
   let lost = 0;
   let told = 0;
   /** A line of which only a part was taken in must end before another begins. */
   let torn = false;
 
-  function put(line: string): string | undefined {
+  function put(json: string): string | undefined {
+    const line = style(json);
     const bytes = Buffer.from(torn ? `\n${line}` : line);
     let done = 0;
     try {

@@ -100,18 +100,37 @@ export function sendError(
   sendJson(response, errorStatus[error.code], errorBody(error));
 }
 
-/** Writes `{"<name>":[...]}`, waiting whenever the reader is slow. */
-export async function sendList(
+/** The JSON text of an object in pieces: one for each item of its lists. */
+function* piecesOf(body: object): Iterable<string> {
+  let before = "{";
+  for (const [name, value] of Object.entries(body)) {
+    if (value === undefined) continue;
+    yield `${before}${JSON.stringify(name)}:`;
+    before = ",";
+    if (typeof value === "object") yield* itemsOf(value);
+    else yield JSON.stringify(value);
+  }
+}
+
+function* itemsOf(list: Iterable<unknown>): Iterable<string> {
+  let separator = "";
+  yield "[";
+  for (const item of list) {
+    yield separator + JSON.stringify(item);
+    separator = ",";
+  }
+  yield "]";
+}
+
+/** Writes an object with long lists, waiting whenever the reader is slow. */
+export async function sendLists(
   response: ServerResponse,
-  name: string,
-  items: Iterable<unknown>,
+  body: Readonly<Record<string, Iterable<unknown> | number | boolean | undefined>>,
 ): Promise<void> {
   response.writeHead(200, { "Content-Type": "application/json" });
-  let chunk = `{${JSON.stringify(name)}:[`;
-  let separator = "";
-  for (const item of items) {
-    chunk += separator + JSON.stringify(item);
-    separator = ",";
+  let chunk = "";
+  for (const piece of piecesOf(body)) {
+    chunk += piece;
     if (chunk.length < LIST_CHUNK_CHARACTERS) continue;
     if (!response.write(chunk) && !(await drained(response))) {
       response.destroy();
@@ -119,7 +138,7 @@ export async function sendList(
     }
     chunk = "";
   }
-  response.end(`${chunk}]}`);
+  response.end(`${chunk}}`);
 }
 
 /** Waits until the reader has taken what was written; false when it is gone or takes too long. */

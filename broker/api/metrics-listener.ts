@@ -1,8 +1,8 @@
-// Prometheus metrics over TCP: GET /metrics and nothing else.
+// Prometheus metrics over TCP: GET /metrics and two health routes. The port is open to the network, so no answer holds a name or a reason.
 
 import { createServer } from "node:http";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
-import { sendText } from "./exchange.ts";
+import { sendJson, sendText } from "./exchange.ts";
 
 const MAX_CONNECTIONS = 32;
 const HEADER_LIMIT_MS = 5_000;
@@ -18,6 +18,7 @@ export async function startMetricsListener(options: {
   readonly host: string;
   readonly port: number;
   readonly metrics: () => Promise<string>;
+  readonly isReady: () => boolean;
   readonly onError: (error: BrokerError) => void;
 }): Promise<MetricsListener> {
   const server = createServer({
@@ -29,8 +30,19 @@ export async function startMetricsListener(options: {
   server.on("request", (request, response) => {
     response.on("error", () => response.destroy());
     const path = (request.url ?? "").split("?")[0];
-    if (request.method !== "GET" || path !== "/metrics") {
-      sendText(response, 404, "text/plain", "only GET /metrics is served here\n");
+    const isRead = request.method === "GET" || request.method === "HEAD";
+    if (isRead && (path === "/healthz" || path === "/readyz")) {
+      const ok = path === "/healthz" || options.isReady();
+      sendJson(response, ok ? 200 : 503, { ok });
+      return;
+    }
+    if (!isRead || path !== "/metrics") {
+      sendText(
+        response,
+        404,
+        "text/plain",
+        "only GET /metrics, /healthz and /readyz are served here\n",
+      );
       return;
     }
     options.metrics().then(

@@ -11,11 +11,12 @@ import {
   readJson,
   sendError,
   sendJson,
-  sendList,
+  sendLists,
   sendText,
   sendWhole,
 } from "./exchange.ts";
 import type { ApiHandlers, ForgetWish } from "./handlers.ts";
+import { type OperatorHandlers, historyQueryOf } from "./operator-routes.ts";
 import { type RouteMatch, findRoute, routes } from "./routes.ts";
 import { listenOnSocket } from "#api/socket-file.ts";
 
@@ -38,7 +39,7 @@ export interface ApiServer extends AsyncDisposable {
 /** Starts to listen; resolves when connections are accepted. `onError` hears of what no client can be told. */
 export async function startApiServer(options: {
   readonly path: string;
-  readonly handlers: ApiHandlers;
+  readonly handlers: ApiHandlers & OperatorHandlers;
   readonly onError: (error: BrokerError) => void;
 }): Promise<ApiServer> {
   const streams = createEventStreams(options.handlers);
@@ -74,7 +75,7 @@ export async function startApiServer(options: {
 }
 
 async function serve(
-  handlers: ApiHandlers,
+  handlers: ApiHandlers & OperatorHandlers,
   streams: EventStreams,
   request: IncomingMessage,
   response: ServerResponse,
@@ -105,7 +106,7 @@ async function serve(
 }
 
 async function answer(
-  handlers: ApiHandlers,
+  handlers: ApiHandlers & OperatorHandlers,
   streams: EventStreams,
   match: RouteMatch & { kind: "found" },
   request: IncomingMessage,
@@ -121,7 +122,7 @@ async function answer(
     case "status":
       return sendJson(response, 200, await handlers.status());
     case "leases":
-      return sendList(response, "leases", handlers.leases());
+      return sendLists(response, { leases: handlers.leases() });
     case "address":
       return sendJson(
         response,
@@ -140,6 +141,8 @@ async function answer(
       );
     case "events":
       return streams.open(response, match.query.get("replay") !== "0");
+    case "history":
+      return sendLists(response, await handlers.history(historyQueryOf(match.query)));
     case "fsck":
       return sendJson(response, 200, await handlers.fsck(repairOf(await readJson(request))));
     case "health":

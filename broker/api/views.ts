@@ -1,6 +1,6 @@
 // The ledger as people and the API see it: leases, pools and single addresses. `ahead` is how far the wall clock is ahead of the ledger's.
 
-import { type Ip, ipToNumber } from "#core/address/address.ts";
+import { type Ip, type Mac, ipToNumber } from "#core/address/address.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { type Lease, type Owner, describeOwner } from "#core/ledger/lease.ts";
 import type { Offer } from "#core/ledger/offers.ts";
@@ -10,7 +10,18 @@ import type { Pool } from "#core/address/range.ts";
 import type { Millis } from "#core/time.ts";
 import type { AddressAnswer, LeaseAnswer, PoolStatus } from "#api/contract.ts";
 
-function leaseView(lease: Lease, ahead: Millis): LeaseAnswer {
+/** The name of the bridge port behind which a MAC is. */
+export type PortOf = (mac: Mac) => string | undefined;
+
+/** What people call the holder. The host name comes last, because the guest chooses it. */
+export function nameOf(lease: Lease): string | undefined {
+  const { podName, podNamespace = "default" } = lease.attachment ?? {};
+  return podName === undefined
+    ? (lease.guest?.vmID ?? lease.guest?.hostname)
+    : `${podNamespace}/${podName}`;
+}
+
+function leaseView(lease: Lease, ahead: Millis, portOf?: PortOf): LeaseAnswer {
   const { owner, attachment, guest } = lease;
   return {
     ip: lease.ip,
@@ -26,6 +37,8 @@ function leaseView(lease: Lease, ahead: Millis): LeaseAnswer {
     ...(guest?.hostname === undefined ? {} : { hostname: guest.hostname }),
     ...(guest?.vmID === undefined ? {} : { vmID: guest.vmID }),
     ...(lease.sticky === undefined ? {} : { sticky: lease.sticky }),
+    name: nameOf(lease),
+    port: lease.state === "leased" && lease.mac !== undefined ? portOf?.(lease.mac) : undefined,
     routed: lease.routed,
     ...(attachment === undefined
       ? {}
@@ -43,9 +56,14 @@ function leaseView(lease: Lease, ahead: Millis): LeaseAnswer {
 }
 
 /** Every address with an owner, offers included; each once. */
-export function* leaseViews(ledger: Ledger, pool: Pool, ahead: Millis): Iterable<LeaseAnswer> {
+export function* leaseViews(
+  ledger: Ledger,
+  pool: Pool,
+  ahead: Millis,
+  portOf?: PortOf,
+): Iterable<LeaseAnswer> {
   for (const lease of ledger.leases())
-    if (standingOffer(ledger, lease.ip) === undefined) yield leaseView(lease, ahead);
+    if (standingOffer(ledger, lease.ip) === undefined) yield leaseView(lease, ahead, portOf);
   for (const { ip } of ledger.offers.all()) {
     const offer = standingOffer(ledger, ip);
     if (offer !== undefined) yield offerView(offer, pool, ahead);
@@ -100,12 +118,13 @@ export function addressView(
   pool: Pool,
   ip: Ip,
   ahead: Millis,
+  portOf?: PortOf,
 ): Pick<AddressAnswer, "ip" | "pool" | "excluded" | "lease"> {
   const lease = ledger.lease(ip);
   const offer = standingOffer(ledger, ip);
   const excluded = lease === undefined ? exclusion(pool, ip) : undefined;
   const shown =
-    offer === undefined ? lease && leaseView(lease, ahead) : offerView(offer, pool, ahead);
+    offer === undefined ? lease && leaseView(lease, ahead, portOf) : offerView(offer, pool, ahead);
   return {
     ip,
     ...(excluded === undefined ? { pool: lease?.pool ?? pool.name } : { excluded }),

@@ -2,12 +2,18 @@
 
 import type { LoadedLedger } from "#core/ports.ts";
 import type { NodeItem, StatusAnswer } from "#api/contract.ts";
+import type { Problem } from "#api/problems.ts";
 
 /** Warnings kept for `status`; the oldest give way. */
-const MAX_WARNINGS = 32;
+const MAX_WARNINGS = 64;
 
-/** In words, or asked each time: undefined when the thing has come right by itself. */
-type Warning = string | (() => string | undefined);
+export interface ProblemReport extends Omit<Problem, "code" | "severity"> {
+  /** A warning when absent. A problem makes `doctor` fail. */
+  readonly severity?: "problem" | "warning";
+}
+type Reported = string | ProblemReport | readonly ProblemReport[];
+/** A function is called at each look, and returns undefined once the cause is gone. */
+type Warning = Reported | (() => Reported | undefined);
 
 export class Health {
   /** Why ADDs are not answered; undefined while they are. */
@@ -37,7 +43,7 @@ export class Health {
     return this.unfit ?? (this.announced ? undefined : "writing the conflist");
   }
 
-  /** Keeps the newest warning about a thing. */
+  /** Keeps the newest warning about a thing. `about` becomes a metric label, so it holds no name. */
   warn(about: string, message: Warning): void {
     this.#warnings.delete(about);
     this.#warnings.set(about, message);
@@ -50,15 +56,24 @@ export class Health {
     this.#warnings.delete(about);
   }
 
+  /** Every warning that holds now. */
+  reports(): readonly { readonly about: string; readonly report: string | ProblemReport }[] {
+    return [...this.#warnings].flatMap(([about, warning]) =>
+      [(typeof warning === "function" ? warning() : warning) ?? []]
+        .flat()
+        .map((report) => ({ about, report })),
+    );
+  }
+
   warnings(): string[] {
-    return [...this.#warnings.values()].flatMap((warning) =>
-      typeof warning === "string" ? [warning] : (warning() ?? []),
+    return this.reports().map(({ report }) =>
+      typeof report === "string" ? report : `${report.what}: ${report.why}; ${report.next}`,
     );
   }
 
   /** What the warnings are about. */
   warned(): readonly string[] {
-    return [...this.#warnings.keys()];
+    return [...new Set(this.reports().map(({ about }) => about))];
   }
 
   /** What was damaged or torn has been put right from evidence; how it was at start stays visible. */

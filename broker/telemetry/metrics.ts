@@ -6,7 +6,7 @@ import { type BusinessEvent, findings } from "#core/events.ts";
 import { NODE_POOL } from "#core/space/pool.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import { eventKinds } from "./event-levels.ts";
-import { registerProcess } from "#service/process-metrics.ts";
+import { registerProcess, registerRuntime } from "#service/process-metrics.ts";
 
 /** What gauges show: counts at the moment of a scrape. */
 export interface Observed {
@@ -99,12 +99,12 @@ export function createMetrics(lostLogLines: () => number = () => 0): Metrics {
   const committed = counter("cocoon_net_committed_changes_total", "Changes made durable.", []);
   const repairs = counter(
     "cocoon_net_node_repairs_total",
-    "Items of the node's set-up that were put right.",
+    "Items of the node's set-up that were repaired.",
     ["item"],
   );
   new Counter({
     name: "cocoon_net_log_lines_lost_total",
-    help: "Log lines that standard error did not take in.",
+    help: "Log lines that could not be written.",
     registers,
     collect() {
       this.reset();
@@ -133,7 +133,10 @@ export function createMetrics(lostLogLines: () => number = () => 0): Metrics {
     nodeRepair: (item) => repairs.inc({ item }),
     observe: (source) => registerGauges(registry, source),
     registry,
-    text: () => registry.metrics(),
+    text() {
+      registerRuntime(registry);
+      return registry.metrics();
+    },
   };
 }
 
@@ -175,7 +178,7 @@ function registerGauges(registry: Registry, source: () => Observed): void {
   );
   plain(
     "cocoon_net_dhcp_rogue_servers",
-    "Other DHCP servers heard on the bridge.",
+    "Other DHCP servers detected on the bridge.",
     ({ rogueServers }) => rogueServers ?? 0,
   );
   plain("cocoon_net_serving", "1 while pods and guests can be served.", ({ serving }) =>
@@ -194,7 +197,7 @@ function registerGauges(registry: Registry, source: () => Observed): void {
     );
     plain(
       "cocoon_net_cluster_unsynced",
-      "Addresses of which the central store does not know the newest.",
+      "Addresses whose latest change is not in the central store yet.",
       ({ cluster }) => cluster?.unsynced ?? 0,
     );
     plain(
@@ -217,7 +220,7 @@ function registerGauges(registry: Registry, source: () => Observed): void {
   });
   const warnings = new Gauge({
     name: "cocoon_net_warnings",
-    help: "1 for each thing that status warns of now.",
+    help: "1 for each part of the broker that has a warning.",
     labelNames: ["about"],
     registers,
     collect() {

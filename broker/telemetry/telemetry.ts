@@ -1,18 +1,26 @@
 // What happens, told once: each business event becomes one log line, one metric and one entry of the recent events.
 
-import { type DestinationStream, type Logger, pino, stdTimeFunctions } from "pino";
+import type { DestinationStream, Logger } from "pino";
 import type { BusinessEvent } from "#core/events.ts";
 import { describeOwner } from "#core/ledger/lease.ts";
 import type { Millis } from "#core/time.ts";
 import { type LogLevel, levelOf } from "./event-levels.ts";
 import { createLogDestination } from "#service/log-destination.ts";
+import { type LogFormat, lineStyle, openLog } from "#service/log.ts";
 import { type Metrics, createMetrics } from "./metrics.ts";
 
 /** Events kept in memory for `why` and for those who begin to read events. */
 export const RECENT_EVENTS = 4_096;
 
+/** The pod or VM that an event is about. */
+export interface Client {
+  readonly name?: string | undefined;
+  readonly mac?: string | undefined;
+  readonly port?: string | undefined;
+}
+
 /** A business event, when it happened and its fields; `owner` also in words. */
-export interface RecordedEvent {
+export interface RecordedEvent extends Client {
   readonly at: Millis;
   readonly event: BusinessEvent["event"];
   readonly [field: string]: unknown;
@@ -26,43 +34,40 @@ export interface Telemetry {
   /** Recent events, oldest first; of one address when `ip` is given. */
   recent(ip?: string): readonly RecordedEvent[];
   /** Calls back for each event from now on, until the answer is called. A listener must not throw. */
-  subscribe(listener: (event: RecordedEvent) => void): () => void;
+  subscribe(listener: (recorded: RecordedEvent, event: BusinessEvent) => void): () => void;
+  /** Adds the client's name, MAC and port to each event from now on. */
+  identifyBy(clientOf: (event: BusinessEvent) => Client): void;
 }
 
 /** Lines go to `destination` (default: standard error). Nothing here throws, whatever becomes of them. */
 export function createTelemetry(options: {
   readonly level: LogLevel;
+  readonly format?: LogFormat | undefined;
   readonly now: () => Millis;
   readonly destination?: DestinationStream;
 }): Telemetry {
-  const standardError = createLogDestination();
+  const standardError = createLogDestination(undefined, lineStyle(options.format));
   const destination = options.destination ?? standardError;
-  const log = pino(
-    {
-      level: options.level,
-      base: null,
-      timestamp: stdTimeFunctions.isoTime,
-      formatters: { level: (label) => ({ level: label }) },
-    },
-    destination,
-  );
+  const log = openLog(options.level, destination);
   const metrics = createMetrics(() => standardError.lost());
   const ring: RecordedEvent[] = [];
   let next = 0;
-  const listeners = new Set<(event: RecordedEvent) => void>();
+  const listeners = new Set<Parameters<Telemetry["subscribe"]>[0]>();
+  let clientOf: (event: BusinessEvent) => Client = () => ({});
   const recent = () => [...ring.slice(next), ...ring.slice(0, next)];
   return {
     log,
     metrics,
     record(event) {
-      const recorded = describe(event, options.now());
+      const recorded = describe(event, options.now(), clientOf(event));
       ring[next] = recorded;
       next = (next + 1) % RECENT_EVENTS;
       metrics.event(event);
       const { at: _at, ...fields } = recorded;
       log[levelOf(event)](fields, messageOf(event));
-      for (const listener of listeners) listener(recorded);
+      for (const listener of listeners) listener(recorded, event);
     },
+    identifyBy: (lookUp) => void (clientOf = lookUp),
     recent: (ip) => (ip === undefined ? recent() : recent().filter((event) => event["ip"] === ip)),
     subscribe(listener) {
       listeners.add(listener);
@@ -71,10 +76,13 @@ export function createTelemetry(options: {
   };
 }
 
-function describe(event: BusinessEvent, at: Millis): RecordedEvent {
-  return "owner" in event && event.owner !== undefined
-    ? { at, ...event, ownerText: describeOwner(event.owner) }
-    : { at, ...event };
+function describe(event: BusinessEvent, at: Millis, client: Client): RecordedEvent {
+  const recorded: RecordedEvent & Record<string, unknown> = { at, ...event };
+  if ("owner" in event && event.owner !== undefined)
+    recorded["ownerText"] = describeOwner(event.owner);
+  for (const [field, value] of Object.entries(client))
+    if (value !== undefined) recorded[field] ??= value;
+  return recorded;
 }
 
 function messageOf(event: BusinessEvent): string {

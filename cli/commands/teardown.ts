@@ -177,6 +177,7 @@ const ours = [containerNetwork, guestNetwork];
  */
 const statePaths = (config: Config, awaitsRelease: boolean): readonly string[] => [
   config.ledgerPath,
+  config.historyPath,
   config.spoolPath,
   config.leaseFile,
   config.nodeMemoryPath,

@@ -223,6 +223,7 @@ describe("hostile input", () => {
 describe("metrics over TCP", () => {
   test("serves /metrics and nothing else", async () => {
     await using listener = await startMetricsListener({
+      isReady: () => false,
       host: "127.0.0.1",
       port: 0,
       metrics: async () => "up 1\n",
@@ -235,6 +236,7 @@ describe("metrics over TCP", () => {
 
   test("a taken port names the flag", async () => {
     await using first = await startMetricsListener({
+      isReady: () => false,
       host: "127.0.0.1",
       port: 0,
       metrics: async () => "",
@@ -242,6 +244,7 @@ describe("metrics over TCP", () => {
     });
     await expect(
       startMetricsListener({
+        isReady: () => false,
         host: "127.0.0.1",
         port: first.port,
         metrics: async () => "",

@@ -1,0 +1,33 @@
+// The routes for the history and for enlarging the pool: their handlers, and the checks of their input.
+
+import { type HistoryAnswer, type HistoryQuery, MAX_HISTORY_ENTRIES } from "#api/history.ts";
+import { BrokerError } from "#core/errors.ts";
+
+export interface OperatorHandlers {
+  history(query: HistoryQuery): Promise<HistoryAnswer>;
+}
+
+export function historyQueryOf(query: URLSearchParams): HistoryQuery {
+  const number = (name: string, least: number, most: number): number | undefined => {
+    const text = query.get(name);
+    if (text === null) return undefined;
+    if (/^\d+$/.test(text) && Number(text) >= least && Number(text) <= most) return Number(text);
+    throw new BrokerError(
+      "invalid-request",
+      `\`${name}\` is not a whole number from ${least} to ${most}`,
+      { hint: "times are milliseconds since 1970" },
+    );
+  };
+  const only = query.get("only") ?? undefined;
+  if (only !== undefined && only !== "holdings" && only !== "events")
+    throw new BrokerError("invalid-request", "`only` is neither holdings nor events", {
+      hint: "leave it out to get both",
+    });
+  return {
+    subject: query.get("subject") || undefined,
+    at: number("at", 0, Number.MAX_SAFE_INTEGER),
+    since: number("since", 0, Number.MAX_SAFE_INTEGER),
+    limit: number("limit", 1, MAX_HISTORY_ENTRIES),
+    only,
+  };
+}

@@ -1,0 +1,126 @@
+// The one list of the node's problems, which status, doctor, the web page and the metrics all show.
+
+import type { ClusterStatus, PoolStatus } from "#api/contract.ts";
+import type { Forecast, Problem } from "#api/problems.ts";
+import { DAY, type Millis } from "#core/time.ts";
+import type { Health, ProblemReport } from "./health.ts";
+
+const LOG = "journalctl -u cocoon-net -p warning";
+const ENLARGE = "cocoon-net pool add";
+/** Seconds; the alert rule has the same limit. */
+const MAX_LAG = 300;
+
+/** Headline and remedy for warnings that are reported as one sentence, by their code. */
+const ADVICE: Readonly<Record<string, readonly [what: string, next: string]>> = {
+  addresses: ["Leased addresses are missing from pool.json", "cocoon-net fsck"],
+  cluster: ["The cluster does not see this node's leases", "cocoon-net store check"],
+  conflist: ["The CNI configuration cannot be written", "cocoon-net conflist"],
+  "default-network": ["Pods use another network by default", "cocoon-net conflist --make-default"],
+  found: ["Addresses are in use by unknown holders", "cocoon-net leases unknown"],
+  growth: ["The pool cannot grow", LOG],
+  import: ["The lease file contradicted the ledger", "cocoon-net leases --state quarantined"],
+  ledger: ["The ledger cannot be written", "check the state folder's disk: df -h; dmesg"],
+  "lost-dhcp-requests": ["DHCP requests do not reach the broker", "nft list ruleset"],
+  metrics: ["Metrics are not served", "free the port, or change --metrics-addr"],
+  mirror: ["The lease file cannot be written", "cocoon-net fsck --repair"],
+  "moved-addresses": ["Moved addresses cannot be verified", "cocoon-net nodes"],
+  moves: ["An address move is stuck", "cocoon-net nodes"],
+  mtu: ["Containers have an outdated MTU", "restart those containers"],
+  node: ["The node's network cannot be set up", LOG],
+  "pool-json": [
+    "pool.json is not served as written",
+    "correct the file, then: systemctl restart cocoon-net",
+  ],
+  setup: ["Part of the node's network set-up is wrong", LOG],
+  strangers: [
+    "Another program uses addresses of the pool",
+    "cocoon-net leases --state quarantined",
+  ],
+};
+
+export interface ProblemSources {
+  readonly health: Pick<Health, "unfit" | "reports" | "setup" | "warned">;
+  readonly pool: PoolStatus;
+  readonly forecast: Forecast;
+  /** The node takes more addresses by itself. */
+  readonly isGrowing: boolean;
+  readonly cluster: ClusterStatus | undefined;
+  readonly refused: readonly Problem[];
+  readonly history: ProblemReport | undefined;
+  /** How pool.json differs from what the broker serves. */
+  readonly changed: readonly string[];
+  readonly now: Millis;
+}
+
+/** Problems first, then warnings. */
+export function listProblems(sources: ProblemSources): Problem[] {
+  const { health, cluster } = sources;
+  const problems: Problem[] = [];
+  const add = (code: string, report: string | ProblemReport): void => {
+    const [what, next] = ADVICE[code] ?? [`The broker reports a fault (${code})`, LOG];
+    problems.push({
+      code,
+      severity: "warning",
+      ...(typeof report === "string" ? { what, why: report, next } : report),
+    });
+  };
+  if (health.unfit !== undefined)
+    add("not-serving", {
+      severity: "problem",
+      what: "Pods and VMs get no addresses",
+      why: health.unfit,
+      next: LOG,
+    });
+  problems.push(...poolProblems(sources));
+  if (cluster?.closed !== undefined)
+    add("node-closed", {
+      what: "The node accepts no new pods or VMs",
+      why: cluster.closed,
+      next: "cocoon-net nodes",
+    });
+  if (cluster !== undefined && cluster.lag > MAX_LAG)
+    add("store-behind", {
+      what: "The central store lacks this node's newest leases",
+      why: `${cluster.unsynced} addresses have been waiting for up to ${cluster.lag} s`,
+      next: "cocoon-net store check",
+    });
+  // Set-up items are named after links, whose names can hold a VM's ID.
+  const items = new Set(health.setup.map(({ item }) => item));
+  for (const { about, report } of health.reports())
+    add(items.has(about) ? "setup" : about.toLowerCase().replaceAll(/\W+/g, "-"), report);
+  for (const text of sources.changed) add("pool-json", text);
+  if (sources.history !== undefined) add("history", sources.history);
+  const rank = ({ severity }: Problem): number => (severity === "problem" ? 0 : 1);
+  return [...problems, ...sources.refused].sort((one, other) => rank(one) - rank(other));
+}
+
+function poolProblems({
+  pool,
+  forecast,
+  isGrowing,
+  health,
+  now,
+}: ProblemSources): readonly Problem[] {
+  if (isGrowing && !health.warned().includes("growth")) return [];
+  const left = pool.free + pool.cooling;
+  const states = (["leased", "offered", "reserved", "quarantined"] as const)
+    .filter((state) => (pool[state] ?? 0) > 0)
+    .map((state) => `${pool[state]} ${state}`);
+  const use = [`${left} of ${pool.size} addresses are left`, ...states].join(", ");
+  if (left === 0)
+    return [
+      { code: "pool-full", severity: "problem", what: "The pool is full", why: use, next: ENLARGE },
+    ];
+  const isSoon = (forecast.fullAt ?? Infinity) - now < DAY && left < pool.size / 2;
+  if (!isSoon && left >= pool.size / 10) return [];
+  const why = forecast.fullAt === undefined ? use : `${use}; ${forecast.text}`;
+  return [
+    {
+      code: "pool-filling",
+      severity: "warning",
+      what: "The pool is filling up",
+      why,
+      next: ENLARGE,
+    },
+  ];
+}
