@@ -24,6 +24,7 @@ import {
   recordedEvent,
   statusAnswer,
 } from "./contract.ts";
+import { type HistoryAnswer, type HistoryQuery, historyAnswer } from "./history.ts";
 
 /** Largest answer that is read: 65,536 leases take about 30 MiB. */
 export const MAX_ANSWER_BYTES = 256 * 1024 * 1024;
@@ -49,6 +50,7 @@ export interface ApiClient {
   labelGuest(ip: string, vmID: string): Promise<LabelAnswer>;
   /** Compares the ledger with what is there; with `repair` the differences are mended. */
   fsck(repair: boolean): Promise<FsckAnswer>;
+  history(query: HistoryQuery): Promise<HistoryAnswer>;
   ready(): Promise<HealthAnswer>;
   /** Ends when the broker or the signal ends it, and with `recentOnly` when the recent events are told. */
   events(options: EventsOptions): AsyncGenerator<RecordedEvent>;
@@ -102,6 +104,12 @@ export function createApiClient(socketPath: string): ApiClient {
         body: JSON.stringify({ repair }),
         patience: FSCK_LIMIT_MS,
       }),
+    history(query) {
+      const search = new URLSearchParams();
+      for (const [name, value] of Object.entries(query))
+        if (value !== undefined) search.set(name, String(value));
+      return call(historyAnswer, "GET", `/v1/history?${search.toString()}`);
+    },
     ready: () => call(healthAnswer, "GET", "/readyz", { alsoGood: 503 }),
     events: (options) => readEvents(socketPath, options),
   };

@@ -1,6 +1,7 @@
 // The wire format of the broker's API: every request and answer, as schemas for what comes in and types for what goes out.
 
 import * as z from "zod/mini";
+import { forecastAnswer, problemAnswer } from "./problems.ts";
 
 /** Version of the API; a plugin or command two minor versions apart from the broker still works. */
 export const API_VERSION = "0.1.0";
@@ -57,6 +58,8 @@ export const poolStatus = z.object({
   offered: count,
   cooling: count,
   quarantined: count,
+  /** Reserved and not in use. */
+  reserved: z.optional(count),
 });
 export type PoolStatus = z.infer<typeof poolStatus>;
 
@@ -111,6 +114,8 @@ export const statusAnswer = z.object({
   }),
   setup: z.array(nodeItem),
   warnings: z.array(z.string()),
+  problems: z.optional(z.array(problemAnswer)),
+  forecast: z.optional(forecastAnswer),
   /** Absent on a node without a central store. */
   cluster: z.optional(clusterStatus),
   /** Other DHCP servers heard on the bridge. */
@@ -143,6 +148,11 @@ export const leaseAnswer = z.object({
   until: z.optional(moment),
   provisional: z.boolean(),
   mac: z.optional(z.string()),
+  /** The pod as namespace/name, or the VM's name, or else the host name that a guest sent. */
+  name: z.optional(z.string()),
+  port: z.optional(z.string()),
+  cocoonID: z.optional(z.string()),
+  reservedFor: z.optional(z.string()),
   hostname: z.optional(z.string()),
   /** The virtual machine that a guest is, as somebody said. */
   vmID: z.optional(z.string()),
@@ -179,6 +189,7 @@ export const addressAnswer = z.object({
   /** Why it is never given away: gateway, network, broadcast, outside every pool. */
   excluded: z.optional(z.string()),
   lease: z.optional(leaseAnswer),
+  reservedFor: z.optional(z.string()),
   /** What the kernel says; absent where it could not be asked. */
   route: z.optional(z.object({ present: z.boolean(), expected: z.boolean() })),
   neighbour: z.optional(z.object({ mac: z.string(), state: z.optional(z.string()) })),
@@ -207,7 +218,7 @@ export type LabelAnswer = z.infer<typeof labelAnswer>;
 export const fsckRequest = z.object({ repair: z.optional(z.boolean()) });
 
 export const difference = z.object({
-  /** One of the closed set in docs/fsck.md. */
+  /** One of the closed set in docs/errors.md. */
   kind: z.string(),
   /** The address or file that it is about. */
   about: z.string(),

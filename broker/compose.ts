@@ -5,6 +5,7 @@ import type { Lease } from "#core/ledger/lease.ts";
 import type { Config } from "#config/load.ts";
 import { readBounded } from "#state/read-bounded.ts";
 import { createGuestSecurity } from "#broker/guests/guest-security.ts";
+import { openHistory } from "#broker/history/history.ts";
 import { createUseKeeper } from "#broker/leasing/addresses-in-use.ts";
 import { endAll } from "#broker/leasing/end-leases.ts";
 import { recoverLeases } from "#broker/leasing/recovery.ts";
@@ -105,7 +106,11 @@ async function open(
   const config = await withGuestChecks(asked);
   const clock = createSteadyClock(given);
   const since = clock.now();
-  const telemetry = createTelemetry({ level: config.logLevel, now: () => clock.now() });
+  const telemetry = createTelemetry({
+    level: config.logLevel,
+    format: config.logFormat,
+    now: () => clock.now(),
+  });
   const notifier = opened.adopt(openNotifier(sendDatagram, telemetry.log), (told) => told.close());
   const health = new Health();
   const bootId = readBootId();
@@ -121,7 +126,8 @@ async function open(
   const common = { ...adapters, signal, clock, bootId, pool, health, telemetry };
   const services = createServices({ ...common, readText: readBounded, decorate });
   const served = createServed({ config, recorded, log: telemetry.log, health });
-  return { ...common, config, since, notifier, recorded, served, services };
+  const history = opened.use(openHistory({ ...common, ...services, config }));
+  return { ...common, history, config, since, notifier, recorded, served, services };
 }
 type Host = Awaited<ReturnType<typeof open>>;
 
@@ -197,6 +203,7 @@ async function setUp(host: Host, opened: AsyncDisposableStack) {
   return {
     poolFile,
     conflists,
+    portOf: node.onBridge.portOf,
     dhcp: dhcp.server.counters,
     rogueServers: () => dhcp.rogues.servers(),
     cluster: () => membership?.view(),

@@ -36,6 +36,12 @@ export interface ServicesOptions {
   readonly decorate: ((effects: Effects) => Effects) | undefined;
 }
 
+/** `inverses` would undo the changes: they hold the records as they were before. */
+type CommitListener = (
+  changes: readonly Change[],
+  inverses: readonly (readonly Change[])[],
+) => void;
+
 export interface Services {
   readonly ledger: Ledger;
   readonly effects: Effects;
@@ -51,7 +57,7 @@ export interface Services {
   /** Calls back when ledger and kernel may differ: a commit failed and was undone, or a route could not be changed. */
   readonly onDisagreement: (action: () => void) => void;
   /** Calls back with the changes of every commit, once they are on disk. */
-  readonly onCommit: (action: (changes: readonly Change[]) => void) => void;
+  readonly onCommit: (action: CommitListener) => void;
   /** Has `closed` asked before anything new is given away. */
   readonly closeWhen: (closed: Closed) => void;
 }
@@ -63,7 +69,7 @@ export function createServices(options: ServicesOptions): Services {
   const effects = options.decorate?.(plain) ?? plain;
   const emit = telemetry.record.bind(telemetry);
   let disagreement: () => void = () => undefined;
-  const committed: ((changes: readonly Change[]) => void)[] = [];
+  const committed: CommitListener[] = [];
   let whyClosed: Closed = () => undefined;
   const closed: Closed = (mac) => whyClosed(mac);
   const trouble: ReportTrouble = (about, error) => {
@@ -90,12 +96,12 @@ export function createServices(options: ServicesOptions): Services {
     bootId,
     emit,
     trouble,
-    committed(cause, changes, milliseconds) {
+    committed(cause, changes, milliseconds, inverses) {
       telemetry.metrics.commit("ok", changes.length, milliseconds / 1_000);
       commits.succeeded();
       const mirrored = cause.filter((verb) => effectsOf[verb].includes("mirror"));
       if (changes.some(concernsLease) && mirrored.length > 0) mirroring.touch(mirrored);
-      for (const action of committed) action(changes);
+      for (const action of committed) action(changes, inverses);
     },
   });
   const commits = createCommitWatch({ leasing, health, log: telemetry.log });

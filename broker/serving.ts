@@ -5,10 +5,13 @@ import type { BrokerError } from "#core/errors.ts";
 import type { RouteTable } from "#core/ports.ts";
 import type { Millis } from "#core/time.ts";
 import type { ClusterStatus, StatusAnswer } from "#api/contract.ts";
+import type { HistoryQuery } from "#api/history.ts";
+import type { Problem } from "#api/problems.ts";
 import { type MetricsListener, startMetricsListener } from "#broker/api/metrics-listener.ts";
 import { startApiServer } from "#broker/api/server.ts";
-import { poolView } from "#broker/api/views.ts";
+import { type PortOf, poolView } from "#broker/api/views.ts";
 import type { DhcpCounters } from "#broker/dhcp/counters.ts";
+import type { History } from "#broker/history/history.ts";
 import type { SteadyClock } from "#broker/leasing/steady-clock.ts";
 import type { RogueServer } from "#broker/guests/rogue-watch.ts";
 import type { Notifier } from "#service/systemd.ts";
@@ -17,6 +20,9 @@ import type { Served } from "#broker/setup/served.ts";
 import { identityOf } from "#broker/setup/node-pool.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import { observe } from "#broker/telemetry/metric-sources.ts";
+import { registerProblems } from "#broker/telemetry/problem-metrics.ts";
+import { listProblems } from "#broker/telemetry/problems.ts";
+import { watchRefusals } from "#broker/telemetry/refusals.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
 import type { Lease } from "#core/ledger/lease.ts";
 import type { Config } from "#config/load.ts";
@@ -46,6 +52,8 @@ export interface ReadyNode {
   readonly rogueServers: () => readonly RogueServer[];
   /** Undefined on a node without a central store. */
   readonly cluster: () => ClusterStatus | undefined;
+  readonly history: History;
+  readonly portOf: PortOf;
   readonly health: Health;
   readonly telemetry: Telemetry;
   readonly notifier: Notifier;
@@ -62,12 +70,18 @@ export async function serve(node: ReadyNode, signal: AbortSignal): Promise<void>
   const { metrics, log } = telemetry;
   await using listeners = new AsyncDisposableStack();
   const onError = (error: BrokerError) => log.error({ code: error.code }, error.message);
-  const handlers = createApiHandlers({
-    ...node,
-    ...services,
-    routeStands: (ip) => node.routes.stands(ip),
-    report: () => reportOf(node),
-  });
+  node.history.usePorts(node.portOf);
+  const problems = problemsOf(node);
+  const handlers = {
+    history: (query: HistoryQuery) => node.history.query(query),
+    ...createApiHandlers({
+      ...node,
+      ...services,
+      routeStands: (ip) => node.routes.stands(ip),
+      report: () => reportOf(node, problems),
+    }),
+  };
+  registerProblems(metrics.registry, problems, () => node.history.forecast());
   metrics.observe(() => gaugesOf(node));
   listeners.use(await startApiServer({ path: config.socket, handlers, onError }));
   listeners.use(node.watchKernel());
@@ -85,7 +99,7 @@ export async function serve(node: ReadyNode, signal: AbortSignal): Promise<void>
   const { guestIsolation, guestMacCheck } = config;
   log.info({ guestIsolation, guestMacCheck }, "guests' ports: changed by flags of these names");
   log.info({ subnet, bridge, leases: leased }, "serving");
-  await runTasks([...node.tasks, metricsDoor], signal);
+  await runTasks([...node.tasks, node.history, metricsDoor], signal);
   health.notServing = "stopping";
   notifier.stopping();
 }
@@ -94,7 +108,12 @@ export async function serve(node: ReadyNode, signal: AbortSignal): Promise<void>
  * Where its port is taken, or its address is not up yet, the broker serves all the same and tries again; a reload may name
  * another address.
  */
-function createMetricsDoor({ served, services, telemetry }: ReadyNode): Keeper & AsyncDisposable {
+function createMetricsDoor({
+  served,
+  services,
+  telemetry,
+  health,
+}: ReadyNode): Keeper & AsyncDisposable {
   const { metrics, log } = telemetry;
   let listener: MetricsListener | undefined;
   let openAt = "";
@@ -114,12 +133,34 @@ function createMetricsDoor({ served, services, telemetry }: ReadyNode): Keeper &
       if (address === undefined) return;
       const onError = (error: BrokerError) => log.error({ code: error.code }, error.message);
       const text = () => metrics.text();
-      listener = await startMetricsListener({ ...address, metrics: text, onError });
+      listener = await startMetricsListener({
+        ...address,
+        metrics: text,
+        isReady: () => health.notReady === undefined,
+        onError,
+      });
       openAt = metricsAddr;
     },
   });
   served.onChange(() => keeper.touch());
   return { ...keeper, [Symbol.asyncDispose]: close };
+}
+
+function problemsOf(node: ReadyNode): () => Promise<Problem[]> {
+  const { health, history, served, clock } = node;
+  const refused = watchRefusals(node.telemetry, () => clock.now());
+  return async () =>
+    listProblems({
+      changed: await served.differences(),
+      health,
+      pool: poolView(node.services.ledger, node.pool),
+      forecast: history.forecast(),
+      isGrowing: provisioningOf(served.recorded)?.growing === true,
+      cluster: node.cluster(),
+      refused: refused(),
+      history: history.problem(),
+      now: clock.now() + clock.ahead(),
+    });
 }
 
 const gaugesOf = ({ since, clock, services, pool, dhcp, health, ...node }: ReadyNode) =>
@@ -138,6 +179,7 @@ const gaugesOf = ({ since, clock, services, pool, dhcp, health, ...node }: Ready
 
 async function reportOf(
   node: ReadyNode,
+  problems: () => Promise<Problem[]>,
 ): Promise<Omit<StatusAnswer, "serving" | "notServing" | "pool" | "pools">> {
   const { config, poolFile, bootId, since, clock, health, services } = node;
   const changed = (await node.served.differences()).map((text) => `${config.poolFile}: ${text}`);
@@ -148,6 +190,8 @@ async function reportOf(
     since: since + clock.ahead(),
     setup,
     warnings: [...warnings, ...changed],
+    problems: await problems(),
+    forecast: node.history.forecast(),
     rogueServers: [...node.rogueServers()],
     ...(cluster === undefined ? {} : { cluster }),
     ledger: {

@@ -21,6 +21,7 @@ export interface Config extends SettingValues {
   readonly leaseFile: string;
   readonly poolFile: string;
   readonly ledgerPath: string;
+  readonly historyPath: string;
   readonly spoolPath: string;
   /** Held while init, adopt or teardown changes the node. */
   readonly provisioningLockPath: string;
@@ -77,6 +78,7 @@ export async function loadConfig(input: ConfigInput = {}): Promise<Config> {
     leaseFile: checked.leaseFile ?? inState("leases.json"),
     poolFile: inState("pool.json"),
     ledgerPath: inState("ledger"),
+    historyPath: inState("history"),
     spoolPath: inState("spool"),
     provisioningLockPath: inState("provisioning.lock"),
     brokerLockPath: inState("broker.lock"),

@@ -18,6 +18,7 @@ import {
   setting,
 } from "./value-kinds.ts";
 import { clusterSettings } from "./cluster-settings.ts";
+import { operatorSettings } from "./operator-settings.ts";
 import { serverSettings } from "./server-settings.ts";
 
 export const POOL_SIZE_LIMIT = 1 << 24;
@@ -210,6 +211,7 @@ export const settings = {
       "Teardown also removes what pool.json records without our tag or journal: interfaces, if instance, subnet and name agree (Volcengine); the alias range, if range and node agree (GKE).",
     usedBy: ["teardown"],
   }),
+  ...operatorSettings,
   ...clusterSettings,
   ...serverSettings,
   dhcpLeaseSeconds: fileOnly(

@@ -1,10 +1,10 @@
 // Joins the server's parts: a store, the books on it, the API on these, and who may ask.
 
 import { hostname } from "node:os";
-import { pino, stdTimeFunctions } from "pino";
 import { sendDatagram } from "#service/datagram.ts";
 import { systemClock } from "#service/system-clock.ts";
 import { openNotifier } from "#service/systemd.ts";
+import { lineStyle, openLog } from "#service/log.ts";
 import { createLogDestination } from "#service/log-destination.ts";
 import { openCentralStore, shownAddress } from "#cluster/open-store.ts";
 import type { Config } from "#config/load.ts";
@@ -18,7 +18,10 @@ import { askedBy } from "#serve/http/asked.ts";
 
 /** Serves from the moment it is there until it is disposed of. */
 export async function startServer(config: Config): Promise<Access> {
-  const log = openLog(config);
+  const log = openLog(
+    config.logLevel,
+    createLogDestination(undefined, lineStyle(config.logFormat)),
+  );
   const trouble = (error: BrokerError): void =>
     log.warn({ code: error.code, hint: error.hint }, error.message);
   await using opening = new AsyncDisposableStack();
@@ -63,17 +66,6 @@ export async function startServer(config: Config): Promise<Access> {
   const all = opening.move();
   return { ...access, [Symbol.asyncDispose]: () => all.disposeAsync() };
 }
-
-const openLog = ({ logLevel: level }: Config) =>
-  pino(
-    {
-      level,
-      base: null,
-      timestamp: stdTimeFunctions.isoTime,
-      formatters: { level: (label) => ({ level: label }) },
-    },
-    createLogDestination(),
-  );
 
 /** By what names clients on this machine, and those who were told its name, reach the server. */
 function namesOf({ listen, tlsNames }: Config): readonly string[] {

@@ -9,6 +9,7 @@ export const routes = [
   { method: "DELETE", path: "/v1/leases/{ip}", name: "forgetLease" },
   { method: "PUT", path: "/v1/leases/{ip}/vm", name: "labelGuest" },
   { method: "GET", path: "/v1/events", name: "events" },
+  { method: "GET", path: "/v1/history", name: "history" },
   { method: "POST", path: "/v1/fsck", name: "fsck" },
   { method: "GET", path: "/healthz", name: "health" },
   { method: "GET", path: "/readyz", name: "ready" },
@@ -28,7 +29,7 @@ export type RouteMatch =
   | { readonly kind: "unknown" };
 
 /** Longest request target that is looked at. */
-const MAX_TARGET_LENGTH = 512;
+export const MAX_TARGET_LENGTH = 4_096;
 
 /** Finds the route of a request target such as `/v1/leases/10.0.0.5?sequence=7`. Total: any text has an answer. */
 export function findRoute(method: string, target: string): RouteMatch {

@@ -37,7 +37,12 @@ export interface LeasingOptions {
   readonly bootId: string;
   readonly emit: (event: BusinessEvent) => void;
   /** Told of every group that was made durable, and how long its commit took, in milliseconds. */
-  readonly committed: (cause: Cause, changes: readonly Change[], milliseconds: number) => void;
+  readonly committed: (
+    cause: Cause,
+    changes: readonly Change[],
+    milliseconds: number,
+    inverses: readonly (readonly Change[])[],
+  ) => void;
   /** Told of failures that are repaired later, but must be seen. */
   readonly trouble: ReportTrouble;
 }
@@ -195,7 +200,7 @@ export class Leasing {
     // From here on it is on disk: nothing that listens may undo it.
     this.#storedSequence = this.ledger.sequence;
     try {
-      this.#options.committed(cause, changes, performance.now() - begun);
+      this.#options.committed(cause, changes, performance.now() - begun, inverses);
     } catch (thrown) {
       this.#options.trouble({ kind: "after-commit" }, asError(thrown));
     }

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { LeaseAnswer, RecordedEvent, StatusAnswer } from "#api/contract.ts";
 import type { ApiHandlers } from "#broker/api/handlers.ts";
+import type { OperatorHandlers } from "#broker/api/operator-routes.ts";
 import { type ApiServer, startApiServer } from "#broker/api/server.ts";
 import { BrokerError } from "#core/errors.ts";
 import { DAY } from "#core/time.ts";
@@ -99,7 +100,12 @@ export function fakeHandlers(leases: Iterable<LeaseAnswer> = [lease, guest]) {
   const confirmed: string[] = [];
   const listeners = new Set<(event: RecordedEvent) => void>();
   const recent: RecordedEvent[] = [{ at: SINCE, event: "lease.bound", ip: lease.ip }];
-  const handlers: ApiHandlers = {
+  const handlers: ApiHandlers & OperatorHandlers = {
+    history: async ({ subject }) => ({
+      holdings: [],
+      events: recent.filter(({ ip }) => ip === (subject ?? ip)),
+      truncated: false,
+    }),
     cni: async (body, send) => {
       calls.push(body);
       await send({ exitCode: 0, stdout: JSON.stringify(body), confirm: "token-1" });
