@@ -1,13 +1,11 @@
 // Builds everything that is shipped into dist/: the CNI plugin (native, and for Node), and the cocoon-net command.
-import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import * as path from "node:path";
 import { build, type BuildOptions, type Metafile, type Plugin } from "esbuild";
 import { modulesOf, removeOthers } from "#packaging/command-modules.ts";
 import { cCompiler } from "#packaging/compiler.ts";
-import { keepPreparedEngine } from "#packaging/engine-image.ts";
-import { COMPILE_FLAGS, ENGINE_SOURCES, QUICKJS, buildEngine } from "#packaging/engine.ts";
-import { basicsTogether, lazyBuiltins, withoutUnused } from "#packaging/lean-modules.ts";
+import { compileScript, linkPlugin } from "#packaging/engine.ts";
+import { lazyBuiltins, withoutUnused } from "#packaging/lean-modules.ts";
 
 const ROOT = import.meta.dirname;
 const DIST = path.join(ROOT, "dist");
@@ -18,16 +16,6 @@ const MODULES = "modules";
 const SERVER = "serve.mjs";
 /** Where a package puts Node and the bundles. */
 const INSTALLED_NODE = "/usr/lib/cocoon-net/bin/node";
-
-const LINK_FLAGS = [
-  "-static",
-  "-no-pie",
-  "-s",
-  "-Wl,--gc-sections",
-  "-Wl,-z,relro,-z,noexecstack",
-  "-Wl,--wrap=gettimeofday",
-];
-const WARNING_FLAGS = ["-Wall", "-Wextra", "-Werror"];
 
 /**
  * A smaller young generation is collected so often under load that much of it outlives a collection: a quarter more processor
@@ -83,7 +71,7 @@ const commandOptions: BuildOptions = {
   format: "esm",
   sourcemap: true,
   external: ["koffi", "netlink"],
-  plugins: [lazyBuiltins, withoutUnused, basicsTogether, serverApart],
+  plugins: [lazyBuiltins, withoutUnused, serverApart],
   // Packages of the older module format call require, which modules do not have.
   banner: {
     js: 'import { createRequire as bannerCreateRequire } from "node:module"; const require = bannerCreateRequire(import.meta.url);',
@@ -141,33 +129,8 @@ async function buildNativePlugin(): Promise<void> {
     format: "iife",
   });
   writeMetafile(path.basename(script), metafile);
-  const engine = buildEngine(compiler);
-  const bytecode = path.join(PARTS, "plugin-bytecode.c");
-  // The working directory keeps the machine's paths out of the bytecode's file names.
-  run(
-    path.join(engine, "qjsc"),
-    ["-c", "-N", "plugin_bytecode", "-o", bytecode, path.basename(script)],
-    PARTS,
-  );
-  const sources = ["main-quickjs.c", "host-quickjs.c", "text-quickjs.c", "memory-quickjs.c"].map(
-    (name) => path.join(ROOT, "plugin", name),
-  );
-  const objects = ENGINE_SOURCES.map((name) => path.join(engine, `${name}.o`));
-  installByRename(file, (unfinished) => {
-    run(compiler, [
-      ...COMPILE_FLAGS,
-      ...WARNING_FLAGS,
-      `-isystem${QUICKJS}`,
-      ...LINK_FLAGS,
-      "-o",
-      unfinished,
-      ...sources,
-      bytecode,
-      ...objects,
-      "-lm",
-    ]);
-    keepPreparedEngine(unfinished, path.join(PARTS, "engine-image"));
-  });
+  compileScript(compiler, script);
+  installByRename(file, (unfinished) => linkPlugin(compiler, unfinished));
   report(file);
 }
 
@@ -256,10 +219,6 @@ function installByRename(file: string, write: (unfinished: string) => void, mode
   write(unfinished);
   fs.chmodSync(unfinished, mode);
   fs.renameSync(unfinished, file);
-}
-
-function run(command: string, args: readonly string[], cwd: string = ROOT): void {
-  execFileSync(command, args, { cwd, stdio: ["ignore", "inherit", "inherit"] });
 }
 
 function report(file: string): void {
