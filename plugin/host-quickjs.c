@@ -266,12 +266,3 @@ int add_host(JSContext *ctx) {
   JS_FreeValue(ctx, global);
   return result < 0 ? -1 : 0;
 }
-
-JSValue served_by_script(JSContext *ctx) {
-  JSValue global = JS_GetGlobalObject(ctx);
-  JSValue host = JS_GetPropertyStr(ctx, global, "native");
-  JSValue serve = JS_GetPropertyStr(ctx, host, "serve");
-  JS_FreeValue(ctx, host);
-  JS_FreeValue(ctx, global);
-  return serve;
-}

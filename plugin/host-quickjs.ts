@@ -1,7 +1,6 @@
 // Starts the plugin inside the native executable: the system calls come from host-quickjs.c.
 import { type Connection, EAGAIN, type FileIdentity, type Host, HostError } from "./host.ts";
 import { run } from "./main.ts";
-import { rehearsalHost } from "./rehearsal.ts";
 
 /** Numbers below zero are -errno. */
 interface Native {
@@ -32,8 +31,6 @@ interface Native {
   decode(buffer: ArrayBufferLike, offset: number, length: number): string;
   encode(text: string): ArrayBuffer;
   leave(code: number): never;
-  /** Set by the script, which is run when the executable is built, and called by the executable when it is started. */
-  serve: () => void;
 }
 
 declare const native: Native;
@@ -124,5 +121,4 @@ const host: Host = {
   encode: (characters) => new Uint8Array(native.encode(characters)),
 };
 
-void run(rehearsalHost(host), PLUGIN_VERSION);
-native.serve = () => void run(host, PLUGIN_VERSION).then((code) => native.leave(code));
+void run(host, PLUGIN_VERSION).then((code) => native.leave(code));
