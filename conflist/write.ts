@@ -17,7 +17,7 @@ export const MAX_CONFLIST_BYTES = 1_048_576;
 export async function writeConflist(folder: string, conflist: Conflist): Promise<void> {
   const path = join(folder, conflist.fileName);
   try {
-    await mkdir(folder, { recursive: true });
+    await mkdir(folder, { recursive: true, mode: 0o755 });
     // Runtimes read only .conf, .conflist and .json: the temporary file, which ends in .new, is none of theirs.
     await replaceFile(path, conflist.text, FILE_MODE);
   } catch (thrown) {

@@ -4,6 +4,7 @@
 export const CODE = {
   environment: 4,
   io: 5,
+  decoding: 6,
   conf: 7,
   tryAgain: 11,
   unavailable: 50,

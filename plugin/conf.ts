@@ -1,5 +1,5 @@
 // Looks into the network configuration for the few things the plugin itself must know; the broker judges the rest.
-import { asObject, asText, parseObject } from "./json.ts";
+import { asObject, asText, field, objectOrError } from "./json.ts";
 
 /** What the plugin uses of a configuration; defaults where it is silent or broken. */
 export interface ConfPeek {
@@ -9,19 +9,33 @@ export interface ConfPeek {
   socket: string;
   /** Absolute path of the folder for releases that no broker took. */
   spool: string;
+  /** How long a call other than DEL waits for a broker that is restarting. */
+  waitSeconds: number;
+  /** Why the text is not a JSON object. */
+  syntaxError: string | undefined;
 }
 
 export const DEFAULT_SOCKET = "/run/cocoon-net/broker.sock";
 export const DEFAULT_SPOOL = "/var/lib/cocoon/net/spool";
+const DEFAULT_WAIT_SECONDS = 10;
+/** The broker refuses a conf with a longer wait. */
+const MAX_WAIT_SECONDS = 120;
 
 /** Never fails: a broken configuration must still release addresses through the default paths. */
 export function peekConf(text: string): ConfPeek {
-  const conf = parseObject(text) ?? {};
-  const ipam = asObject(conf["ipam"]) ?? {};
+  const parsed = objectOrError(text);
+  const conf = asObject(parsed) ?? {};
+  const ipam = asObject(field(conf, "ipam")) ?? {};
+  const wait = field(ipam, "waitseconds");
   return {
-    cniVersion: versionOf(conf["cniVersion"]),
-    socket: absolutePath(ipam["socket"]) ?? DEFAULT_SOCKET,
-    spool: absolutePath(ipam["spool"]) ?? DEFAULT_SPOOL,
+    cniVersion: versionOf(field(conf, "cniversion")),
+    socket: absolutePath(field(ipam, "socket")) ?? DEFAULT_SOCKET,
+    spool: absolutePath(field(ipam, "spool")) ?? DEFAULT_SPOOL,
+    waitSeconds:
+      typeof wait === "number" && wait >= 0 && wait <= MAX_WAIT_SECONDS
+        ? wait
+        : DEFAULT_WAIT_SECONDS,
+    syntaxError: asText(parsed),
   };
 }
 

@@ -3,6 +3,10 @@ import {
   type Awaitable,
   type Connection,
   EAGAIN,
+  ECONNREFUSED,
+  ECONNRESET,
+  ENOENT,
+  EPIPE,
   type Host,
   HostError,
   isPending,
@@ -18,9 +22,35 @@ export interface Answer {
   confirm: string | undefined;
 }
 
-export type Exchange =
+/** `restarting`: the broker is down, starting or stopping, so the same request may succeed shortly. */
+export type Exchange = { restarting: boolean } & (
   | { kind: "served"; answer: Answer; connection: Connection }
-  | { kind: "unserved"; message: string; details: string; hint: string };
+  | { kind: "unserved"; message: string; details: string; hint: string }
+);
+
+const RESTART_ERRORS: readonly number[] = [ENOENT, ECONNREFUSED, ECONNRESET, EPIPE];
+const RETRY_MILLISECONDS = 50;
+
+/**
+ * Repeats a request that met a restart, for at most `waitSeconds`. This is safe even if the previous
+ * broker committed the request: an ADD with the same stamp returns the same address.
+ */
+export async function retryDuringRestart(
+  host: Host,
+  first: Exchange,
+  waitSeconds: number,
+  send: () => Promise<Exchange>,
+): Promise<Exchange> {
+  const deadline = milliseconds(host) + waitSeconds * 1_000;
+  let result = first;
+  while (result.restarting && milliseconds(host) < deadline) {
+    if (result.kind === "served") result.connection.close();
+    host.sleep(RETRY_MILLISECONDS);
+    result = await send();
+  }
+  if (result.kind === "served" || !result.restarting) return result;
+  return { ...result, details: `Waited ${waitSeconds} s (ipam.waitSeconds). ${result.details}` };
+}
 
 /** Waits are bounded one by one by the timeout, and the whole exchange by twice that. */
 export async function exchange(
@@ -41,7 +71,7 @@ export async function exchange(
   } catch (error) {
     connection?.close();
     if (!(error instanceof HostError)) throw error;
-    return unserved(`${error.message}.`);
+    return unserved(`${error.message}.`, RESTART_ERRORS.includes(error.errno));
   }
 }
 
@@ -59,10 +89,11 @@ const CONFIRM_PATH = "/v1/cni/confirm";
 const START_HINT =
   'start the broker ("systemctl start cocoon-net"), look at "systemctl status cocoon-net", and check "socket" under "ipam" in the network configuration.';
 
-function unserved(details: string): Exchange & { kind: "unserved" } {
+function unserved(details: string, restarting = false): Exchange & { kind: "unserved" } {
   return {
     kind: "unserved",
     message: "the cocoon-net broker does not serve",
+    restarting,
     details,
     hint: START_HINT,
   };
@@ -88,6 +119,7 @@ async function receive(
     if (part.length === 0)
       return unserved(
         `The broker at ${socket} closed the connection before its answer was complete.`,
+        true,
       );
     bytes =
       bytes.length === 0 ? part.slice() : concat([bytes, part], bytes.length + part.length).slice();
@@ -114,7 +146,7 @@ function interpret(status: number, body: string, connection: Connection, socket:
     return unserved(
       `The answer of ${socket} is not what POST ${CALL_PATH} gives: is another program listening there?`,
     );
-  return { kind: "served", answer, connection };
+  return { kind: "served", answer, connection, restarting: object?.["restarting"] === true };
 }
 
 /** The broker's own words where it gives any. */
@@ -122,6 +154,7 @@ function refusal(status: number, object: Record<string, unknown>, socket: string
   const said = asText(object["message"]);
   return {
     kind: "unserved",
+    restarting: false,
     message: `the cocoon-net broker cannot serve${said === undefined ? "" : `: ${said}`}`,
     details: `${socket} answered with status ${status}. ${asText(object["details"]) ?? ""}`.trim(),
     hint: asText(object["hint"]) ?? START_HINT,

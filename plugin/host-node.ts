@@ -36,9 +36,13 @@ function untilReady(call: string, descriptor: number, action: () => number): num
       return attempt(call, `descriptor ${descriptor}`, action);
     } catch (error) {
       if (!(error instanceof HostError) || error.errno !== EAGAIN) throw error;
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, REST_MILLISECONDS);
+      sleep(REST_MILLISECONDS);
     }
   }
+}
+
+function sleep(milliseconds: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, milliseconds);
 }
 
 const NANOSECONDS_PER_TICK = 10_000_000n;
@@ -118,6 +122,7 @@ const host: Host = {
   environment: (name) => process.env[name],
   processId: () => process.pid,
   boottime,
+  sleep,
   randomHex: (bytes) => randomBytes(bytes).toString("hex"),
   openForReading: (path) => attempt("open", path, () => fs.openSync(path, "r")),
   createFile: (path) => attempt("create", path, () => createFile(path)),

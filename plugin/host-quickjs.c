@@ -40,6 +40,13 @@ static JSValue boottime(ARGUMENTS) {
   return JS_NewString(ctx, text);
 }
 
+static JSValue sleep_milliseconds(ARGUMENTS) {
+  (void)self; (void)argc;
+  int32_t milliseconds;
+  if (JS_ToInt32(ctx, &milliseconds, argv[0])) return JS_EXCEPTION;
+  return outcome(ctx, RETRY(poll(NULL, 0, milliseconds)));
+}
+
 static JSValue random_hex(ARGUMENTS) {
   (void)self; (void)argc;
   int32_t count;
@@ -236,6 +243,7 @@ static const JSCFunctionListEntry calls[] = {
     JS_CFUNC_DEF("environment", 1, environment),
     JS_CFUNC_DEF("processId", 0, process_id),
     JS_CFUNC_DEF("boottime", 0, boottime),
+    JS_CFUNC_DEF("sleep", 1, sleep_milliseconds),
     JS_CFUNC_DEF("randomHex", 1, random_hex),
     JS_CFUNC_MAGIC_DEF("openForReading", 1, open_path, 0),
     JS_CFUNC_MAGIC_DEF("createFile", 1, open_path, 1),

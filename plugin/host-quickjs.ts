@@ -7,6 +7,7 @@ interface Native {
   environment(name: string): string | undefined;
   processId(): number;
   boottime(): string | number;
+  sleep(milliseconds: number): number;
   randomHex(bytes: number): string | number;
   openForReading(path: string): number;
   createFile(path: string): number;
@@ -85,6 +86,7 @@ const host: Host = {
   environment: (name) => native.environment(name),
   processId: () => native.processId(),
   boottime: () => text("read", "CLOCK_BOOTTIME", native.boottime()),
+  sleep: (milliseconds) => void native.sleep(milliseconds),
   randomHex: (bytes) => text("read", "random bytes", native.randomHex(bytes)),
   openForReading: (path) => checked("open", path, native.openForReading(path)),
   createFile: (path) => checked("create", path, native.createFile(path)),

@@ -28,6 +28,7 @@ export interface Host {
   processId(): number;
   /** CLOCK_BOOTTIME in nanoseconds as a decimal string. */
   boottime(): string;
+  sleep(milliseconds: number): void;
   /** Random bytes as lower-case hexadecimal digits, two for each byte. */
   randomHex(bytes: number): string;
   openForReading(path: string): number;
@@ -74,6 +75,9 @@ export class HostError extends Error {
 export const ENOENT = 2;
 export const EAGAIN = 11;
 export const EEXIST = 17;
+export const EPIPE = 32;
+export const ECONNRESET = 104;
+export const ECONNREFUSED = 111;
 
 /**
  * Why a call failed, in words of our own. The C library's words for ENOENT must never be used:
@@ -99,12 +103,12 @@ const REASONS: readonly (readonly [number, string])[] = [
   [27, "the file would be larger than the process may write"],
   [28, "no space left on the device"],
   [30, "the file system is read-only"],
-  [32, "the reader has closed it"],
+  [EPIPE, "the reader has closed it"],
   [36, "the path is too long"],
   [40, "too many symbolic links"],
   [88, "it is not a socket"],
   [91, "it is a socket of another type"],
-  [104, "the other side closed the connection"],
-  [111, "nobody listens on the socket"],
+  [ECONNRESET, "the other side closed the connection"],
+  [ECONNREFUSED, "nobody listens on the socket"],
   [122, "the disk quota is used up"],
 ];

@@ -8,12 +8,26 @@ export const MAX_JSON_DEPTH = 100;
 
 /** The object that the text holds; undefined for other values, for malformed text and for too deep nesting. */
 export function parseObject(text: string): Record<string, unknown> | undefined {
-  if (mayBeDeep(text) && depthOf(text) > MAX_JSON_DEPTH) return undefined;
+  return asObject(objectOrError(text));
+}
+
+/** The object that the text holds, or the reason why it holds none. */
+export function objectOrError(text: string): Record<string, unknown> | string {
+  if (mayBeDeep(text) && depthOf(text) > MAX_JSON_DEPTH)
+    return `it is nested deeper than ${MAX_JSON_DEPTH} levels`;
   try {
-    return asObject(JSON.parse(text));
-  } catch {
-    return undefined;
+    return asObject(JSON.parse(text)) ?? "it is not a JSON object";
+  } catch (error) {
+    return String(error);
   }
+}
+
+/** The value of a key in any letter case; as in Go, the last one wins. `name` is in lower case. */
+export function field(object: Record<string, unknown>, name: string): unknown {
+  let value: unknown;
+  for (const key in object)
+    if (key.length === name.length && key.toLowerCase() === name) value = object[key];
+  return value;
 }
 
 export function asObject(value: unknown): Record<string, unknown> | undefined {

@@ -1,7 +1,13 @@
 // Decides what one call of the plugin does: hands it to the broker, and knows what must work without one.
 import { aboutText, CODE, errorText, type Failure, versionText } from "./answer.ts";
 import { type ConfPeek, peekConf } from "./conf.ts";
-import { type Answer, type Exchange, exchange, sendConfirmation } from "./exchange.ts";
+import {
+  type Answer,
+  type Exchange,
+  exchange,
+  retryDuringRestart,
+  sendConfirmation,
+} from "./exchange.ts";
 import { type Awaitable, type Connection, type Host, HostError, isPending } from "./host.ts";
 import {
   buildRequest,
@@ -12,6 +18,7 @@ import {
 } from "./request.ts";
 import { spoolRelease } from "./spool.ts";
 import {
+  decodeConf,
   readAll,
   readReady,
   STANDARD_ERROR,
@@ -28,6 +35,14 @@ const SECOND_TRY_TIMEOUT_MILLISECONDS = 2_000;
 
 type Verb = "ADD" | "DEL" | "CHECK" | "GC" | "STATUS";
 const VERBS: readonly string[] = ["ADD", "DEL", "CHECK", "GC", "STATUS"] satisfies Verb[];
+
+const REQUIRED_VARIABLES: Readonly<Record<Verb, readonly string[]>> = {
+  ADD: ["CNI_CONTAINERID", "CNI_NETNS", "CNI_IFNAME", "CNI_PATH"],
+  CHECK: ["CNI_CONTAINERID", "CNI_NETNS", "CNI_IFNAME", "CNI_PATH"],
+  DEL: ["CNI_CONTAINERID", "CNI_IFNAME"],
+  GC: ["CNI_PATH"],
+  STATUS: [],
+};
 
 /** One call from start to exit code. Never rejects: what was not foreseen becomes CNI error 999. */
 export async function run(host: Host, version: string): Promise<number> {
@@ -84,8 +99,18 @@ async function serve(host: Host, version: string, verb: Verb): Promise<number> {
   const request = buildRequest(host, version, stamp, text);
   const body = boundedBody(host, request, verb);
   if (body === undefined) return fail(host, TOO_LONG, conf.cniVersion, verb);
+  if (conf.syntaxError !== undefined && verb !== "DEL")
+    return fail(
+      host,
+      missingVariables(request, verb) ?? invalidJson(conf.syntaxError),
+      undefined,
+      verb,
+    );
   const timeout = verb === "ADD" ? ADD_TIMEOUT_MILLISECONDS : OTHER_TIMEOUT_MILLISECONDS;
-  const result = await exchange(host, conf.socket, body, timeout);
+  const send = (): Promise<Exchange> => exchange(host, conf.socket, body, timeout);
+  let result = await send();
+  if (result.restarting && verb !== "DEL")
+    result = await retryDuringRestart(host, result, conf.waitSeconds, send);
   if (result.kind === "served") return await deliver(host, result.answer, result.connection);
   if (verb === "DEL") return await release(host, conf, request, body, result);
   return fail(
@@ -103,11 +128,18 @@ const TOO_LONG: Failure = {
   hint: "shorten the configuration.",
 };
 
+const invalidJson = (reason: string): Failure => ({
+  code: CODE.decoding,
+  message: "error parsing the network config on stdin: invalid JSON",
+  details: `${reason}.`,
+  hint: "correct the configuration; JSON allows no comments and no trailing commas.",
+});
+
 /** The configuration, or why there is none. */
 function readInput(host: Host): string | Failure {
   try {
     const bytes = readAll(host, STANDARD_INPUT, MAX_REQUEST_BYTES);
-    return bytes === undefined ? TOO_LONG : host.decode(bytes);
+    return bytes === undefined ? TOO_LONG : decodeConf(host, bytes);
   } catch (error) {
     if (!(error instanceof HostError)) throw error;
     return {
@@ -147,10 +179,7 @@ async function confirm(host: Host, connection: Connection, token: string): Promi
     if (isPending(sent)) await sent;
   } catch (error) {
     if (!(error instanceof HostError)) throw error;
-    warn(
-      host,
-      `cocoon-ipam: the broker could not be told that the result was delivered: ${error.message}\n`,
-    );
+    warn(host, `cocoon-ipam: could not confirm the result to the broker: ${error.message}\n`);
   }
 }
 
@@ -162,23 +191,27 @@ async function release(
   body: string,
   cause: Exchange & { kind: "unserved" },
 ): Promise<number> {
-  const missing = ["CNI_CONTAINERID", "CNI_IFNAME"].filter(
-    (name) => (request.env[name] ?? "") === "",
-  );
-  if (missing.length > 0) return fail(host, missingVariables(missing), conf.cniVersion, "DEL");
+  const missing = missingVariables(request, "DEL");
+  if (missing !== undefined) return fail(host, missing, conf.cniVersion, "DEL");
   const failure = spool(host, conf.spool, request.stamp, body, cause);
-  if (failure !== undefined) return fail(host, failure, conf.cniVersion, "DEL");
+  if (failure !== undefined) {
+    const reason = conf.syntaxError === undefined ? failure : invalidJson(conf.syntaxError);
+    return fail(host, reason, conf.cniVersion, "DEL");
+  }
   // The broker may have come up, and drained the folder, since the first try; either way the file stays its to remove.
   const second = await exchange(host, conf.socket, body, SECOND_TRY_TIMEOUT_MILLISECONDS);
   if (second.kind === "served") second.connection.close();
   return 0;
 }
 
-function missingVariables(names: readonly string[]): Failure {
+/** For calls that no broker checks. */
+function missingVariables({ env }: CallRequest, verb: Verb): Failure | undefined {
+  const names = REQUIRED_VARIABLES[verb].filter((name) => (env[name] ?? "") === "");
+  if (names.length === 0) return undefined;
   return {
     code: CODE.environment,
     message: `required env variables [${names.join(",")}] missing`,
-    details: "A release names the container and its interface.",
+    details: `${verb} needs these variables.`,
     hint: "the runtime must set them.",
   };
 }

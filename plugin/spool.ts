@@ -4,9 +4,10 @@ import type { Stamp } from "./request.ts";
 import { writeAll } from "./stream.ts";
 
 const BOOTTIME_DIGITS = 20;
-/** What a broker's state folder holds: the releases, and the lock that its broker left there. */
+/** What a broker's state folder holds: the releases, pool.json, and the lock once a broker has run. */
 const FOLDER = "/spool";
 const LOCK = "/broker.lock";
+const POOL_FILE = "/pool.json";
 const RANDOM_BYTES = 8;
 
 /**
@@ -34,11 +35,17 @@ export function spoolRelease(host: Host, folder: string, stamp: Stamp, body: str
 }
 
 /** Makes the folder itself where it is missing, but never its parent. */
-function openSpool(host: Host, folder: string): number {
+function openSpool(host: Host, path: string): number {
+  const folder = path.endsWith("/") ? path.slice(0, -1) : path;
   if (!folder.endsWith(FOLDER))
     throw new HostError("find a broker's spool folder at", folder, ENOENT);
   const state = folder.slice(0, -FOLDER.length);
-  host.identity(state + LOCK);
+  try {
+    host.identity(state + LOCK);
+  } catch (error) {
+    if (!(error instanceof HostError) || error.errno !== ENOENT) throw error;
+    host.identity(state + POOL_FILE);
+  }
   try {
     return host.openFolder(folder);
   } catch (error) {

@@ -36,7 +36,7 @@ export async function replaceFile(
 
 /** Makes a folder for its owner alone where there is none, and its parents. */
 export function makeFolder(path: string): void {
-  mkdirSync(dirname(path), { recursive: true });
+  mkdirSync(dirname(path), { recursive: true, mode: 0o755 });
   // Not recursive: Node calls a read-only file system "no such file" when it may make parents.
   if (!existsSync(path)) mkdirSync(path, { mode: 0o700 });
   syncFolder(dirname(path));

@@ -9,6 +9,7 @@ import { requestedAddresses, requestedMac, stickyName } from "./requested.ts";
 import { environmentFailure } from "./environment.ts";
 import { CniFailure, cniCodes, failure } from "./failure.ts";
 import { type ValidList, validAttachments } from "./gc-list.ts";
+import { ignoredKeyWarnings } from "./ignored-keys.ts";
 import {
   type Netconf,
   type RawConf,
@@ -56,6 +57,8 @@ export interface AddCall extends Interface {
   readonly requested: readonly Ip[];
   readonly mac?: Mac;
   readonly sticky?: string;
+  /** Lines for standard error. */
+  readonly warnings: string;
 }
 export interface CheckCall extends Interface {
   readonly verb: "CHECK";
@@ -234,6 +237,7 @@ function addCall(body: Body, known: Interface, raw: RawConf): AddCall | CniFailu
     conf,
     args,
     requested,
+    warnings: ignoredKeyWarnings(raw),
     ...(body.netns === undefined ? {} : { identity: body.netns }),
     ...(mac === undefined ? {} : { mac }),
     ...(sticky === undefined ? {} : { sticky: `${sticky} (${known.network} ${known.ifname})` }),

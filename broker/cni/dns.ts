@@ -42,8 +42,8 @@ export function parseResolvConf(text: string): Dns {
     const [keyword, ...values] = line.trim().split(/\s+/);
     if (keyword === "nameserver" && values[0] !== undefined) nameservers.push(values[0]);
     else if (keyword === "domain" && values[0] !== undefined) domain = values[0];
-    else if (keyword === "search") search.push(...values);
-    else if (keyword === "options") options.push(...values);
+    else if (keyword === "search") for (const value of values) search.push(value);
+    else if (keyword === "options") for (const value of values) options.push(value);
   }
   return dns({ nameservers, domain, search, options });
 }

@@ -46,4 +46,6 @@ export interface CniNode {
   serving(): boolean;
   /** Why no pod should be sent here; undefined when one may be. */
   unfit(): string | undefined;
+  /** Why the node allocates no new address although its pods still work: it is drained or self-fenced. */
+  closed(): string | undefined;
 }

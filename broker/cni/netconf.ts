@@ -2,6 +2,7 @@
 
 import * as z from "zod/mini";
 import { asError } from "#core/errors.ts";
+import { isJsonObject, keyNormalizer } from "#core/written-values.ts";
 import { type CniFailure, cniCodes, failure } from "./failure.ts";
 import { ABSENT_VERSION, type CniVersion, describeVersions, parseCniVersion } from "./version.ts";
 
@@ -20,6 +21,8 @@ const MAX_ROUTES = 1024;
 const MAX_DNS_ENTRIES = 64;
 const MAX_DNS_TEXT = 1024;
 const MAX_PATH = 4096;
+/** The same limit is in plugin/conf.ts. */
+const MAX_WAIT_SECONDS = 120;
 /** Longest name under which an address is kept. */
 export const MAX_STICKY_NAME = 253;
 
@@ -31,7 +34,7 @@ const addresses = list(address, MAX_REQUESTED);
 const dnsList = z.nullish(list(text(MAX_DNS_TEXT), MAX_DNS_ENTRIES));
 const count = z.nullish(z.int().check(z.minimum(0)));
 
-const rangeSchema = z.object({
+export const rangeSchema = z.object({
   subnet: address,
   rangeStart: z.nullish(address),
   rangeEnd: z.nullish(address),
@@ -39,7 +42,7 @@ const rangeSchema = z.object({
   exclude: z.nullish(list(address, MAX_EXCLUDES)),
 });
 const rangeSetsSchema = z.nullish(list(list(rangeSchema, MAX_RANGES_PER_SET), MAX_RANGE_SETS));
-const routeSchema = z.object({
+export const routeSchema = z.object({
   dst: address,
   gw: z.nullish(address),
   mtu: count,
@@ -48,7 +51,7 @@ const routeSchema = z.object({
   table: count,
   scope: count,
 });
-const dnsSchema = z.object({
+export const dnsSchema = z.object({
   nameservers: dnsList,
   domain: z.nullish(text(MAX_DNS_TEXT)),
   search: dnsList,
@@ -68,6 +71,7 @@ export const ipamSchema = z.object({
   sticky: z.nullish(z.union([z.boolean(), text(MAX_STICKY_NAME)])),
   strict: z.nullish(z.boolean()),
   statusOnExhaustion: z.nullish(z.boolean()),
+  waitSeconds: z.nullish(z.number().check(z.minimum(0), z.maximum(MAX_WAIT_SECONDS))),
 });
 /** What a runtime puts there for the capabilities of the plugin that asks us. */
 export const runtimeSchema = z.object({
@@ -84,6 +88,23 @@ const netconfSchema = z.object({
   runtimeConfig: z.nullish(runtimeSchema),
 });
 
+/** Keys by which whereabouts names a range, and ours. Ignoring one would allocate from the wrong range. */
+const FOREIGN_KEYS = {
+  range: "subnet",
+  range_start: "rangeStart",
+  range_end: "rangeEnd",
+  ipRanges: "ranges",
+};
+
+const normalizeKeys = keyNormalizer([
+  ...[netconfSchema, ipamSchema, routeSchema, dnsSchema, runtimeSchema].flatMap(({ shape }) =>
+    Object.keys(shape),
+  ),
+  ...Object.keys(FOREIGN_KEYS),
+  ..."cniVersion name type socket spool dataDir cni servers searches prevResult address".split(" "),
+  ..."cni.dev/valid-attachments cni.dev/attachments containerID ifname".split(" "),
+]);
+
 export type RangeConf = z.infer<typeof rangeSchema>;
 export type RouteConf = z.infer<typeof routeSchema>;
 type IpamConf = z.infer<typeof ipamSchema>;
@@ -97,7 +118,7 @@ export function parseJsonObject(stdin: string): RawConf | CniFailure {
     return undecodable(`it is longer than ${MAX_CONF_LENGTH} characters`);
   try {
     const value: unknown = JSON.parse(stdin);
-    if (typeof value === "object" && !Array.isArray(value)) return { ...value };
+    if (typeof value === "object" && !Array.isArray(value)) return normalizeKeys(value ?? {});
     return undecodable("it is not a JSON object");
   } catch (error) {
     return undecodable(asError(error).message);
@@ -133,6 +154,13 @@ export function networkOf(conf: RawConf): string | CniFailure {
 
 /** The parts of the conf that ADD, CHECK and STATUS look at; code 7 names the first part that is wrong. */
 export function parseNetconf(conf: RawConf): Netconf | CniFailure {
+  const written = isJsonObject(conf["ipam"]) ? conf["ipam"] : {};
+  for (const [key, ours] of Object.entries(FOREIGN_KEYS))
+    if (written[key])
+      return invalidConf(
+        `ipam.${key} is a key of whereabouts and is not supported`,
+        `use ipam.${ours} with a different range on each node, or remove the key to use the node's pool`,
+      );
   const parsed = netconfSchema.safeParse(conf);
   if (!parsed.success)
     return invalidConf("invalid network config", describeIssue(parsed.error.issues[0]));

@@ -1,6 +1,7 @@
 // What a call asks for by name: addresses, a MAC, and a name under which its address is kept.
 
 import { type Ip, type Mac, isStationMac, parseMac } from "#core/address/address.ts";
+import { parseSwitch } from "#core/written-values.ts";
 import type { CniArgs } from "./cni-args.ts";
 import { CniFailure } from "./failure.ts";
 import { MAX_STICKY_NAME, type Netconf, invalidConf } from "./netconf.ts";
@@ -49,13 +50,17 @@ export function stickyName(
   const namespace = args.podNamespace ?? "";
   const own = args.podName === undefined ? containerId : `${namespace}/${args.podName}`;
   if (annotation === undefined) {
-    const { sticky } = conf.ipam;
+    const written = conf.ipam.sticky;
+    const sticky = typeof written === "string" ? (parseSwitch(written) ?? written) : written;
     if (typeof sticky === "string")
       return sticky === "" ? undefined : checkName(sticky, "ipam.sticky");
     return sticky === true ? own : undefined;
   }
-  if (annotation === "true") return own;
-  if (annotation === "false" || annotation === "") return undefined;
+  // A single character, such as the ordinal of a StatefulSet's pod, is a name.
+  const isOn =
+    typeof annotation === "string" && annotation.length > 1 ? parseSwitch(annotation) : undefined;
+  if (isOn === true) return own;
+  if (isOn === false || annotation === "") return undefined;
   const name = checkName(annotation, `annotation ${STICKY_ANNOTATION}`);
   // A pod may name only what is its namespace's, so that no pod takes over the address of another namespace's.
   return name instanceof CniFailure ? name : `${namespace}/${name}`;

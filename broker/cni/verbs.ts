@@ -45,6 +45,8 @@ export interface CniReply {
   readonly stdout: string;
   readonly stderr?: string;
   readonly confirm?: string;
+  /** The broker is starting or stopping: the plugin repeats the call. */
+  readonly restarting?: true;
 }
 
 /** A call that was answered. */
@@ -83,7 +85,12 @@ export function createCni(ports: CniPorts): Cni {
       if (!(outcome instanceof CniFailure))
         return { verb, result: "ok", reply: { exitCode: 0, ...outcome } };
       const stdout = formatFailure(call.version, outcome);
-      return { verb, result: outcome.code, reply: { exitCode: 1, stdout } };
+      const restarting = call.verb !== "refused" && !ports.node.serving();
+      return {
+        verb,
+        result: outcome.code,
+        reply: { exitCode: 1, stdout, ...(restarting && { restarting }) },
+      };
     },
     release: async (body) => {
       const call = readCall(body);
@@ -147,7 +154,7 @@ async function add(ports: CniPorts, call: AddCall): Promise<Success | CniFailure
     },
     pool,
     requested,
-    strict: conf.ipam.strict ?? false,
+    strict: conf.ipam.strict === true && !isRetry(ports.leasing, call),
     ...(sticky === undefined ? {} : { sticky }),
     ...(mac === undefined ? {} : { mac }),
   });
@@ -158,8 +165,15 @@ async function add(ports: CniPorts, call: AddCall): Promise<Success | CniFailure
     routes: conf.ipam.routes ?? [],
     dns: chooseDns(conf, resolvConf),
   });
-  return { stdout, confirm: formatToken(owner, outcome.leases) };
+  const confirm = formatToken(owner, outcome.leases);
+  return { stdout, confirm, ...(call.warnings !== "" && { stderr: call.warnings }) };
 }
+
+/** The plugin sent this very call before, and that broker stopped between its commit and its reply. */
+const isRetry = (leasing: ContainerLeasing, call: AddCall): boolean =>
+  leasing
+    .check(ownerOf(call))
+    .some(({ attachment }) => attachment?.stamp.boottime === call.stamp.boottime);
 
 /** Also called for spooled releases before the broker serves, so it asks for nothing but the ledger. */
 async function del(ports: CniPorts, call: DelCall): Promise<Success> {
@@ -189,10 +203,12 @@ async function status(ports: CniPorts, call: StatusCall): Promise<Success | CniF
   const pool = usablePool(ports.node, call);
   if (pool instanceof CniFailure)
     return pool.code === cniCodes.tryAgainLater ? notServing(cniCodes.unavailable) : pool;
-  const reason = ports.node.unfit();
+  // A failed STATUS makes Kubernetes mark the node NotReady, which takes its running pods out of service.
+  const needsAddress = call.conf.ipam.statusOnExhaustion === true;
+  const reason = ports.node.unfit() ?? (needsAddress ? ports.node.closed() : undefined);
   if (reason !== undefined)
-    return failure(cniCodes.unavailable, reason, "cocoon-net status tells the next step");
-  if (call.conf.ipam.statusOnExhaustion === true && ports.leasing.available(pool) === 0n) {
+    return failure(cniCodes.unavailable, reason, "cocoon-net status shows the next step");
+  if (needsAddress && ports.leasing.available(pool) === 0n) {
     return failure(
       cniCodes.unavailable,
       `no addresses are left in pool ${pool.name}`,
@@ -249,5 +265,5 @@ const notServing = (
   failure(
     code,
     "the cocoon-net broker does not serve yet",
-    "it is starting or stopping; cocoon-net status tells more",
+    "it is starting or stopping; cocoon-net status shows its state",
   );

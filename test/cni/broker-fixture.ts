@@ -35,6 +35,7 @@ export interface Fixture {
 interface World {
   serving: boolean;
   unfit: string | undefined;
+  closed?: string;
   pool: Pool | undefined;
   readonly missingRoutes: Set<string>;
   readonly files: Map<string, string>;
@@ -84,7 +85,7 @@ export function brokerFixture(options: FixtureOptions = {}): Fixture {
         if (error !== undefined) throw error;
       },
     }),
-    closed: () => undefined,
+    closed: () => world.closed,
     routeStands: (address) => Promise.resolve(!world.missingRoutes.has(address)),
   });
   const readText = (path: string): Promise<string> => {
@@ -97,6 +98,7 @@ export function brokerFixture(options: FixtureOptions = {}): Fixture {
     pool: () => world.pool,
     serving: () => world.serving,
     unfit: () => world.unfit,
+    closed: () => world.closed,
   };
   const cni = createCni({
     leasing: wrap(leasing),

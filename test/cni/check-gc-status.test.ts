@@ -102,6 +102,7 @@ describe("STATUS", () => {
     starting: { serving: false, pool: fixturePool() },
     "without pool": { serving: true, pool: undefined },
     "without a writable ledger": { serving: true, pool: fixturePool(), unfit: "no room" },
+    drained: { serving: true, pool: fixturePool(), closed: "the node is being drained" },
     full: { serving: true, pool: fixturePool("10.88.0.0/30") },
   };
   test.each<[object, keyof typeof nodes, number | undefined]>([
@@ -110,6 +111,8 @@ describe("STATUS", () => {
     [{}, "without pool", 50],
     [{}, "without a writable ledger", 50],
     [{}, "full", undefined],
+    [{}, "drained", undefined],
+    [asks, "drained", 50],
     [asks, "full", 50],
     [asks, "serving", undefined],
     [{ ipam: { subnet: "nonsense" } }, "serving", 7],

@@ -86,6 +86,11 @@ describe("what is asked for", () => {
     [true, undefined, "", "pod1 (mynet eth0)"],
     ["vip", undefined, pod, "vip (mynet eth0)"],
     [undefined, "true", pod, "shop/db-0 (mynet eth0)"],
+    ["false", undefined, pod, undefined],
+    ["No", undefined, pod, undefined],
+    ["true", undefined, pod, "shop/db-0 (mynet eth0)"],
+    [true, "False", pod, undefined],
+    [true, "0", pod, "shop/0 (mynet eth0)"],
     [true, "false", pod, undefined],
     ["vip", "mine", pod, "shop/mine (mynet eth0)"],
   ])("sticky %j with annotation %j and %j", (sticky, annotation, args, expected) => {

@@ -53,7 +53,7 @@ const names: CaseRun = async (driver) => {
 };
 
 /** `undecodable` are the codes that an ADD without JSON may be answered with. */
-export async function versions(driver: Driver, undecodable: readonly number[]): Promise<void> {
+async function versions(driver: Driver, undecodable: readonly number[]): Promise<void> {
   expect((await driver.add("old", { ipam, cniVersion: "" })).stdout).toContain('"ip4"');
   const list = driver.versions.map((version) => `"${version}"`).join(" ");
   expect(await driver.error("ADD", "pod", { ipam, cniVersion: "9.9.9" })).toMatchObject({

@@ -6,7 +6,7 @@ import { join, resolve } from "node:path";
 import { cniVersions } from "#broker/cni/version.ts";
 import { brokerFixture } from "#test/cni/broker-fixture.ts";
 import { serveCni } from "./broker-server.ts";
-import { neededVariables, versions } from "./cases-skeleton.ts";
+import { neededVariables } from "./cases-skeleton.ts";
 import type { Sandbox, Subject } from "./subject.ts";
 
 export const cocoonIpam: Subject = {
@@ -24,10 +24,6 @@ export const cocoonIpam: Subject = {
           GC: ["CNI_CONTAINERID", "CNI_NETNS", "CNI_IFNAME"],
           STATUS: ["CNI_CONTAINERID", "CNI_NETNS", "CNI_IFNAME", "CNI_PATH"],
         }),
-    },
-    "CNI-19": {
-      why: "only the conf tells where the broker is: without JSON the default socket is asked, and where nobody serves there that is code 11; the broker's code 6 is a row of test/cni/call.test.ts",
-      run: (driver) => versions(driver, [6, 11]),
     },
   },
   fresh: () => freshBroker({ strict: true }),

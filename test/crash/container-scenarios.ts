@@ -3,7 +3,7 @@
 import { waitFor } from "#test/kit/wait-for.ts";
 import { container } from "#test/kit/book.ts";
 import { leasesOf } from "#test/kit/contradictions.ts";
-import { NETWORK, addressOf, succeeded } from "#test/kit/plugin-call.ts";
+import { NETWORK, NO_WAIT, addressOf, succeeded } from "#test/kit/plugin-call.ts";
 import { type Scenario, nothing } from "./scenario.ts";
 import type { LeasingNode } from "#test/kit/leasing-node.ts";
 
@@ -14,7 +14,7 @@ const holder = (id: string, network = NETWORK) => container(id, network);
 
 const addAct = async (node: LeasingNode, id: string): Promise<void> => {
   node.book.asked(holder(id));
-  const done = await node.call({ verb: "ADD", id });
+  const done = await node.call({ verb: "ADD", id, ...NO_WAIT });
   if (done.code === 0) node.book.held(holder(id), addressOf(done));
 };
 
@@ -64,14 +64,19 @@ export const spooledRelease: Scenario = {
 export const checking: Scenario = {
   prepare: release.prepare,
   async act(node, id) {
-    await node.check(id);
+    await node.call({ verb: "CHECK", id, ...NO_WAIT });
   },
   repeat: async (node, id) => succeeded(await node.check(id)),
   clear: (node, id) => node.del(id),
 };
 
 const collect = (node: LeasingNode) =>
-  node.call({ verb: "GC", network: SWEPT_NETWORK, conf: { "cni.dev/valid-attachments": [] } });
+  node.call({
+    verb: "GC",
+    network: SWEPT_NETWORK,
+    conf: { "cni.dev/valid-attachments": [] },
+    ...NO_WAIT,
+  });
 
 export const collecting: Scenario = {
   async prepare(node, id) {
@@ -91,7 +96,7 @@ export const collecting: Scenario = {
 export const status: Scenario = {
   prepare: nothing,
   async act(node) {
-    await node.call({ verb: "STATUS" });
+    await node.call({ verb: "STATUS", ...NO_WAIT });
   },
   repeat: async (node) => succeeded(await node.call({ verb: "STATUS" })),
   clear: nothing,

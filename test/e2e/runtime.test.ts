@@ -14,7 +14,7 @@ test("ADD while the broker is down is code 11 and takes no address; afterwards i
   const pod = { id: "early", namespace: net.pod };
   const linksBefore = await links(node.namespace);
   await node.broker.kill();
-  const failed = await callNetwork(node, "ADD", pod);
+  const failed = await callNetwork(node, "ADD", { ...pod, ipam: { waitSeconds: 0.1 } });
   expect(failed.code).toBe(1);
   expect(JSON.parse(failed.stdout)).toMatchObject({
     code: 11,

@@ -16,6 +16,8 @@ export type Pod = {
   readonly conflist?: typeof CONTAINER_CONFLIST | typeof GUEST_CONFLIST;
   /** Given to plugins that declare the capability of that name. */
   readonly runtimeConfig?: Record<string, unknown>;
+  /** Further keys under `ipam`. */
+  readonly ipam?: object;
 };
 
 export type CniResult = {
@@ -23,7 +25,7 @@ export type CniResult = {
   interfaces: { name: string; mac: string; sandbox?: string }[];
 };
 
-/** Calls the network's one plugin for the pod's eth0, in the node's namespace; whatever its exit code. */
+/** Calls the network's plugins for the pod's eth0 as libcni does. Returns the first failure or the last output. */
 export async function callNetwork(
   node: Node,
   command: "ADD" | "DEL" | "CHECK",
@@ -31,14 +33,31 @@ export async function callNetwork(
   prevResult?: object,
 ): Promise<Output> {
   const network = await readNetwork(node, pod.conflist);
-  const [plugin, ...more] = network.plugins;
-  if (plugin === undefined || more.length > 0) {
-    throw new Error(`the network ${network.name} does not have exactly one plugin`);
+  let output: Output | undefined;
+  for (const plugin of command === "DEL" ? network.plugins.toReversed() : network.plugins) {
+    const previous = command === "ADD" && output ? JSON.parse(output.stdout) : prevResult;
+    output = await callOne(node, command, pod, { network, plugin, prevResult: previous });
+    if (output.code !== 0) break;
   }
+  if (output === undefined) throw new Error(`the network ${network.name} has no plugin`);
+  return output;
+}
+
+function callOne(
+  node: Node,
+  command: string,
+  pod: Pod,
+  {
+    network,
+    plugin,
+    prevResult,
+  }: { network: NetworkConf; plugin: PluginConf; prevResult?: object },
+): Promise<Output> {
   const { capabilities = {}, ...conf } = plugin;
   const asked = Object.entries(pod.runtimeConfig ?? {}).filter(([name]) => capabilities[name]);
   const input = JSON.stringify({
     ...conf,
+    ...(pod.ipam && { ipam: { ...(conf["ipam"] as object), ...pod.ipam } }),
     cniVersion: network.cniVersion,
     name: network.name,
     ...(asked.length === 0 ? {} : { runtimeConfig: Object.fromEntries(asked) }),

@@ -6,7 +6,7 @@ import { expect, it } from "vitest";
 import { z } from "zod";
 import type { Mac } from "#core/address/address.ts";
 import { container } from "#test/kit/book.ts";
-import { NETWORK, addressOf } from "#test/kit/plugin-call.ts";
+import { NETWORK, NO_WAIT, addressOf } from "#test/kit/plugin-call.ts";
 import { leasesOf } from "#test/kit/contradictions.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
 import { type LeasingNode, startLeasingNode, refusalOf } from "#test/kit/leasing-node.ts";
@@ -74,7 +74,7 @@ it("is sound again at the start after, with what was found kept", async () => {
 
 /** Calls come all the time, from before the broker serves. */
 async function addsWhileItStarts(node: LeasingNode): Promise<{ ip: string; refusals: number[] }> {
-  const refusals = [refusalOf(await node.call({ verb: "ADD", id: "impatient" })).code];
+  const refusals = [refusalOf(await node.call({ verb: "ADD", id: "impatient", ...NO_WAIT })).code];
   const started = node.broker.start();
   const ip = await waitFor(
     async () => {

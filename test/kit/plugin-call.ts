@@ -6,6 +6,9 @@ import { z } from "zod";
 
 export const NETWORK = "crashnet";
 
+/** For a call that must end before the test starts the broker again. */
+export const NO_WAIT = { ipam: { waitSeconds: 0 } };
+
 export interface PluginCall {
   readonly verb: "ADD" | "DEL" | "CHECK" | "GC" | "STATUS";
   readonly id?: string;

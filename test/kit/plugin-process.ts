@@ -80,11 +80,16 @@ export function temporaryFolder(): TemporaryFolder {
 }
 
 /** The configuration that a test's plugin gets: its own socket and spool folder. */
-export function confFor(folder: string): Record<string, unknown> {
+export function confFor(folder: string, ipam: object = {}): Record<string, unknown> {
   return {
     cniVersion: "1.0.0",
     name: "cocoon-net",
     type: "bridge",
-    ipam: { type: "cocoon-ipam", socket: `${folder}/broker.sock`, spool: `${folder}/spool` },
+    ipam: {
+      type: "cocoon-ipam",
+      socket: `${folder}/broker.sock`,
+      spool: `${folder}/spool`,
+      ...ipam,
+    },
   };
 }

@@ -107,9 +107,10 @@ describe("peekConf", () => {
     ["{}", DEFAULT_SOCKET, DEFAULT_SPOOL],
     ['{"ipam":null}', DEFAULT_SOCKET, DEFAULT_SPOOL],
     ['{"ipam":{"socket":"/a","spool":"/b"}}', "/a", "/b"],
+    ['{"IPAM":{"socket":"/x","Socket":"/a","SPOOL":"/b","waitSeconds":1e9}}', "/a", "/b"],
     ['{"ipam":{"socket":"a","spool":"/b\\u0000c"}}', DEFAULT_SOCKET, DEFAULT_SPOOL],
   ])("%s", (text, socket, spool) => {
-    expect(peekConf(text)).toEqual({ cniVersion: undefined, socket, spool });
+    expect(peekConf(text)).toEqual({ cniVersion: undefined, socket, spool, waitSeconds: 10 });
   });
 });
 

@@ -13,6 +13,7 @@ import {
 
 const MEBIBYTE = 1024 * 1024;
 const VERSIONS = ["0.1.0", "0.2.0", "0.3.0", "0.3.1", "0.4.0", "1.0.0", "1.1.0"];
+const NO_WAIT = { waitSeconds: 0 };
 const OK = "HTTP/1.1 200 OK\r\n";
 
 /** Raw answers that are no answer, and what the details must say about each. */
@@ -58,7 +59,7 @@ describe.each(EXECUTABLES)("%s", (_, executable) => {
     using folder = temporaryFolder();
     const finished = await runPlugin(executable, {
       env: { ...ADD_ENV, CNI_COMMAND: command },
-      stdin: JSON.stringify(confFor(folder.path)),
+      stdin: JSON.stringify(confFor(folder.path, NO_WAIT)),
     });
     expect(finished.code).toBe(1);
     const error = JSON.parse(finished.stdout);
@@ -82,7 +83,7 @@ describe.each(EXECUTABLES)("%s", (_, executable) => {
     await new Promise((resolve) => server.close(resolve));
     const finished = await runPlugin(executable, {
       env: ADD_ENV,
-      stdin: JSON.stringify(confFor(folder.path)),
+      stdin: JSON.stringify(confFor(folder.path, NO_WAIT)),
     });
     expect(JSON.parse(finished.stdout)).toMatchObject({
       code: 11,
@@ -95,12 +96,12 @@ describe.each(EXECUTABLES)("%s", (_, executable) => {
     writeFileSync(`${folder.path}/broker.sock`, "");
     const plain = await runPlugin(executable, {
       env: ADD_ENV,
-      stdin: JSON.stringify(confFor(folder.path)),
+      stdin: JSON.stringify(confFor(folder.path, NO_WAIT)),
     });
     expect(JSON.parse(plain.stdout)).toMatchObject({ code: 11 });
     const long = await runPlugin(executable, {
       env: ADD_ENV,
-      stdin: JSON.stringify({ ipam: { socket: `/${"x".repeat(300)}` } }),
+      stdin: JSON.stringify({ ipam: { socket: `/${"x".repeat(300)}`, ...NO_WAIT } }),
     });
     expect(JSON.parse(long.stdout)).toMatchObject({ cniVersion: "1.1.0", code: 11 });
   });
@@ -110,7 +111,7 @@ describe.each(EXECUTABLES)("%s", (_, executable) => {
     await using _broker = await rawBroker(`${folder.path}/broker.sock`, bytes);
     const finished = await runPlugin(executable, {
       env: ADD_ENV,
-      stdin: JSON.stringify(confFor(folder.path)),
+      stdin: JSON.stringify(confFor(folder.path, NO_WAIT)),
     });
     expect(finished.code).toBe(1);
     expect(JSON.parse(finished.stdout)).toMatchObject({
@@ -133,7 +134,7 @@ describe.each(EXECUTABLES)("%s", (_, executable) => {
     }));
     const finished = await runPlugin(executable, {
       env: { ...ADD_ENV, CNI_COMMAND: "STATUS" },
-      stdin: JSON.stringify(confFor(folder.path)),
+      stdin: JSON.stringify(confFor(folder.path, NO_WAIT)),
     });
     expect(JSON.parse(finished.stdout)).toEqual({
       cniVersion: "1.0.0",

@@ -1,0 +1,37 @@
+// Keys and switches as people write them in JSON and YAML files.
+
+/** No key that we read is nested deeper. */
+const MAX_DEPTH = 8;
+
+/**
+ * Returns a function that gives the keys of parsed JSON the spelling they have in `names`.
+ * As in Go's encoding/json, letter case is ignored and the last duplicate wins.
+ * Other keys and their values are left unchanged.
+ */
+export function keyNormalizer(
+  names: Iterable<string>,
+): (object: object) => Record<string, unknown> {
+  const spellings = new Map([...names].map((name) => [name.toLowerCase(), name]));
+  const normalizeObject = (object: object, depth: number): Record<string, unknown> =>
+    Object.fromEntries(
+      Object.entries(object).map(([key, value]) => {
+        const name = spellings.get(key.toLowerCase());
+        return name === undefined ? [key, value] : [name, normalize(value, depth + 1)];
+      }),
+    );
+  function normalize(value: unknown, depth: number): unknown {
+    if (typeof value !== "object" || value === null || depth > MAX_DEPTH) return value;
+    if (Array.isArray(value)) return value.map((item) => normalize(item, depth + 1));
+    return normalizeObject(value, depth);
+  }
+  return (object) => normalizeObject(object, 0);
+}
+
+/** Reads true, yes, on, t, 1 and their opposites in any letter case. Returns undefined for other text. */
+export function parseSwitch(text: string): boolean | undefined {
+  if (/^(true|yes|on|t|1)$/i.test(text)) return true;
+  return /^(false|no|off|f|0)$/i.test(text) ? false : undefined;
+}
+
+export const isJsonObject = (value: unknown): value is Record<string, unknown> =>
+  typeof value === "object" && value !== null && !Array.isArray(value);
