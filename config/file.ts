@@ -16,6 +16,7 @@ export async function readConfigFile(
   path: string,
   named: boolean,
   readFile: (path: string) => string | undefined,
+  onProblem: ((error: BrokerError) => void) | undefined,
 ): Promise<ReadonlyMap<string, unknown>> {
   const text = readFile(path);
   if (text === undefined) {
@@ -28,15 +29,19 @@ export async function readConfigFile(
   const { parseYamlMap } = await import("./yaml-map.ts");
   const found = flatten("", parseYamlMap(path, text));
   const known = new Set(Object.values<Setting>(settings).map((setting) => setting.key));
-  for (const key of found.keys()) {
-    if (known.has(key)) continue;
+  for (const [key, value] of found) {
+    // A section whose children are commented out has the value null.
+    const isEmptySection = value === null && [...known].some((name) => name.startsWith(`${key}.`));
+    if (known.has(key) || isEmptySection) continue;
     const nearest = closestMatch(key, [...known], { maxDistance: MAX_SLIPS });
-    throw new BrokerError("invalid-config", `config file ${path}: unknown key ${key}`, {
+    const error = new BrokerError("invalid-config", `config file ${path}: unknown key ${key}`, {
       hint:
         nearest === undefined
           ? "remove it; docs/config.md lists every key"
           : `did you mean ${nearest}?`,
     });
+    if (onProblem === undefined) throw error;
+    onProblem(error);
   }
   return found;
 }

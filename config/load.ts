@@ -2,10 +2,11 @@
 
 import { existsSync } from "node:fs";
 import { hostname } from "node:os";
-import { delimiter, join } from "node:path";
+import { delimiter, join, resolve } from "node:path";
 import { env, loadEnvFile } from "node:process";
 import * as z from "zod/mini";
 import { BrokerError } from "#core/errors.ts";
+import { parseSeconds, parseSwitch } from "#core/written-values.ts";
 import { readConfigFile, readSmallFile } from "./file.ts";
 import { type Setting, variableOf } from "./value-kinds.ts";
 import { type SettingName, type SettingValues, settings } from "./schema.ts";
@@ -49,18 +50,21 @@ export interface ConfigInput {
   /** Text of the config file, or undefined when there is none. */
   readonly readFile?: (path: string) => string | undefined;
   readonly hostName?: string;
+  /** Receives each unknown key of the file, and loading continues. Without it, the first unknown key is an error. */
+  readonly onProblem?: (error: BrokerError) => void;
 }
 
 /** Merges the four sources. Rejects with a BrokerError `invalid-config` that names the source and what was wrong with it. */
 export async function loadConfig(input: ConfigInput = {}): Promise<Config> {
   const flags = input.flags ?? {};
   const environment = input.environment ?? env;
-  const named = textOf(flags["config"]) ?? environment["COCOON_NET_CONFIG"];
+  const named = textOf(flags["config"]) ?? textOf(environment["COCOON_NET_CONFIG"]);
   const configFile = named ?? DEFAULT_CONFIG_FILE;
   const file = await readConfigFile(
     configFile,
     named !== undefined,
     input.readFile ?? readSmallFile,
+    input.onProblem,
   );
   const values: Record<string, unknown> = {};
   const sources: Record<string, Source> = {};
@@ -141,19 +145,21 @@ function firstGiven(
   configFile: string,
 ): Given {
   const flag = flags[name];
-  if (flag !== undefined)
-    return { source: "flag", place: `flag --${setting.flag ?? name}`, value: flag };
+  if (flag !== undefined) {
+    // Only a flag has an obvious base for a relative path: the working directory.
+    const path = setting.placeholder === "path" ? textOf(flag) : undefined;
+    const value = path === undefined || path.startsWith("/") ? flag : resolve(path);
+    return { source: "flag", place: `flag --${setting.flag ?? name}`, value };
+  }
   const variable = variableOf(setting);
   const text = environment[variable];
-  // An empty variable is unset.
-  if (text !== undefined && text !== "")
+  // An empty variable or key is unset, except that an empty metrics address turns the listener off.
+  const empty = setting === settings.metricsAddr ? "" : undefined;
+  if ((text === "" ? empty : text) !== undefined)
     return { source: "variable", place: `variable ${variable}`, value: text };
-  if (file.has(setting.key))
-    return {
-      source: "file",
-      place: `key ${setting.key} in ${configFile}`,
-      value: file.get(setting.key),
-    };
+  const value = file.has(setting.key) ? (file.get(setting.key) ?? empty) : undefined;
+  if (value !== undefined)
+    return { source: "file", place: `key ${setting.key} in ${configFile}`, value };
   return { source: "default", place: "default", value: undefined };
 }
 
@@ -191,9 +197,13 @@ export function defaultInWords(setting: Setting): string {
 function valueFromText(setting: Setting, value: unknown): unknown {
   switch (setting.kind) {
     case "switch":
-      return typeof value === "string" ? (switches.get(value.toLowerCase()) ?? value) : value;
+      return typeof value === "string" || typeof value === "number"
+        ? (parseSwitch(String(value)) ?? value)
+        : value;
     case "number":
-      return typeof value === "string" && /^[0-9]{1,15}$/.test(value) ? Number(value) : value;
+      if (typeof value !== "string") return value;
+      if (/^[0-9]{1,15}$/.test(value)) return Number(value);
+      return /seconds$/i.test(setting.key) ? (parseSeconds(value) ?? value) : value.toLowerCase();
     case "list":
       return (Array.isArray(value) ? value : [value]).flatMap((item: unknown) =>
         typeof item === "string"
@@ -205,6 +215,8 @@ function valueFromText(setting: Setting, value: unknown): unknown {
       );
     case "text": {
       const word = typeof value === "string" ? value.toLowerCase() : value;
+      const isChoice = typeof word === "string" && setting.schema._zod.values?.has(word) === true;
+      if (isChoice) return word;
       return setting.synonyms === undefined ? value : (setting.synonyms[String(word)] ?? word);
     }
     default:
@@ -215,19 +227,6 @@ function valueFromText(setting: Setting, value: unknown): unknown {
 /** Kubernetes has lists as JSON in its ConfigMaps, which become variables as they are. */
 const withoutJson = (text: string): string =>
   /^\[\s*("[^"\\]*"\s*(,\s*"[^"\\]*"\s*)*)?\]$/.test(text) ? text.replaceAll(/["[\]]/g, "") : text;
-
-const switches = new Map([
-  ["true", true],
-  ["t", true],
-  ["1", true],
-  ["yes", true],
-  ["on", true],
-  ["false", false],
-  ["f", false],
-  ["0", false],
-  ["no", false],
-  ["off", false],
-]);
 
 const textOf = (flag: Flags[string]): string | undefined =>
   typeof flag === "string" && flag !== "" ? flag : undefined;

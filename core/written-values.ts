@@ -1,4 +1,4 @@
-// Keys and switches as people write them in JSON and YAML files.
+// Keys, switches and durations as people write them in JSON and YAML files.
 
 /** No key that we read is nested deeper. */
 const MAX_DEPTH = 8;
@@ -31,6 +31,24 @@ export function keyNormalizer(
 export function parseSwitch(text: string): boolean | undefined {
   if (/^(true|yes|on|t|1)$/i.test(text)) return true;
   return /^(false|no|off|f|0)$/i.test(text) ? false : undefined;
+}
+
+const UNIT_SECONDS: Readonly<Record<string, number>> = {
+  s: 1,
+  m: 60,
+  h: 3_600,
+  d: 86_400,
+  w: 604_800,
+};
+
+/** Reads a duration such as `90s`, `1.5h` or `1h30m`, in seconds. Returns undefined for other text. */
+export function parseSeconds(text: string): number | undefined {
+  const written = text.toLowerCase();
+  if (!/^(\d{1,9}(\.\d{1,3})? ?[smhdw] ?){1,5}$/.test(written)) return undefined;
+  let milliseconds = 0;
+  for (const [, count, unit = ""] of written.matchAll(/([\d.]+) ?([smhdw])/g))
+    milliseconds += Math.round(Number(count) * 1_000) * (UNIT_SECONDS[unit] ?? 0);
+  return milliseconds / 1_000;
 }
 
 export const isJsonObject = (value: unknown): value is Record<string, unknown> =>

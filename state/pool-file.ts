@@ -6,6 +6,7 @@ import { type Ip, parseIp } from "#core/address/address.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import { subnetFault } from "#core/address/node-subnet.ts";
 import { parsePrefix, prefixSize } from "#core/address/prefix.ts";
+import { isJsonObject, keyNormalizer } from "#core/written-values.ts";
 import { type PoolBlock, blocksFault } from "./pool-blocks.ts";
 import { readBounded } from "./read-bounded.ts";
 import { replaceFile } from "./replace-file.ts";
@@ -31,6 +32,8 @@ export interface PoolFile {
   readonly secondaryNICs: readonly string[];
   /** The pool's addresses; `undefined`: every address of the subnet (platform `local` only). */
   readonly ips: readonly Ip[] | undefined;
+  /** Entries of `ips` that are not addresses. They are skipped, as in the Go version, and written back. */
+  readonly invalidIps?: readonly string[];
   /** Addresses of the subnet that have gone to other nodes: a store that was put back may not know of them. */
   readonly away: readonly Ip[];
   /** Beside the subnet; the Go version knows none of them. */
@@ -111,9 +114,9 @@ const schema = z.object({
   gateway: address,
   primaryNIC: z._default(nic, ""),
   secondaryNICs: list(nic),
-  ips: z.optional(z.nullable(z.array(address))),
+  ips: z.optional(z.array(z.string())),
   away: list(address),
-  blocks: list(z.object({ subnet, gateway: address, ips: z.optional(z.array(address)) })),
+  blocks: list(z.looseObject({ subnet, gateway: address, ips: z.optional(z.array(address)) })),
   eniIDs: list(z.string()),
   subnetID: text,
   aliasRangeName: text,
@@ -124,7 +127,8 @@ const schema = z.object({
   manageIptables: z.optional(z.boolean()),
   makeDefault: z.optional(z.boolean()),
 });
-const knownKeys = new Set(Object.keys(schema.shape));
+export const knownKeys: ReadonlySet<string> = new Set(Object.keys(schema.shape));
+const normalizeKeys = keyNormalizer(knownKeys);
 
 /** The file's content; `undefined` when there is no file. Throws a BrokerError (`invalid-config`, `system-failure`). */
 export async function readPoolFile(path: string): Promise<PoolFile | undefined> {
@@ -136,16 +140,37 @@ export async function readPoolFile(path: string): Promise<PoolFile | undefined> 
 
 /** Reads the text of a pool file; `path` is for messages. */
 export function parsePoolFile(json: string, path: string): PoolFile {
-  const content: unknown = parseJson(json, path);
+  const content: unknown = asGoReadsIt(parseJson(json, path));
   const parsed = schema.safeParse(content);
   if (!parsed.success) throw invalid(path, tell(parsed.error.issues));
   const fault = blocksFault(parsed.data.subnet, parsed.data.blocks);
   if (fault !== undefined) throw invalid(path, `blocks: ${fault}`);
-  const { ips, manageIptables, makeDefault, ...known } = parsed.data;
+  const { ips: listed, manageIptables, makeDefault, ...known } = parsed.data;
+  const ips = listed?.flatMap((entry) => parseIp(entry) ?? []);
+  const invalidIps =
+    ips?.length === listed?.length
+      ? undefined
+      : listed?.filter((entry) => parseIp(entry) === undefined);
   const others = Object.entries(content ?? {}).filter(([key]) => !knownKeys.has(key));
   const implied = known.platform === "local" ? undefined : [];
   const extra = Object.fromEntries(others);
-  return { ...known, ips: ips ?? implied, manageIptables, makeDefault, extra };
+  return {
+    ...known,
+    ips: ips ?? implied,
+    manageIptables,
+    makeDefault,
+    extra,
+    ...(invalidIps && { invalidIps }),
+  };
+}
+
+/** Go's encoding/json matches keys in any letter case, and treats null as an absent value. */
+function asGoReadsIt(content: unknown): unknown {
+  if (!isJsonObject(content)) return content;
+  const entries = Object.entries(normalizeKeys(content));
+  return Object.fromEntries(
+    entries.filter(([key, value]) => value !== null || !knownKeys.has(key)),
+  );
 }
 
 /** Replaces the file atomically, with fsync of file and folder. Throws a BrokerError (`system-failure`). */
@@ -159,11 +184,12 @@ export async function writePoolFile(path: string, pool: PoolFile): Promise<void>
 
 /** The file's text: our keys in the order of the spec, then the others. */
 export function formatPoolFile(pool: PoolFile): string {
-  const { extra, ...known } = pool;
+  const { extra, invalidIps = [], ...known } = pool;
+  const ips = listedAddresses(pool);
   // JSON leaves out what is undefined.
   const unlessEmpty = <Item>(items: readonly Item[]) => (items.length === 0 ? undefined : items);
   const [away, blocks] = [unlessEmpty(pool.away), unlessEmpty(pool.blocks)];
-  const listed = { ...known, ips: listedAddresses(pool), away, blocks };
+  const listed = { ...known, ips: ips && [...ips, ...invalidIps], away, blocks };
   return `${JSON.stringify({ ...ordered(listed), ...extra }, undefined, 2)}\n`;
 }
 
@@ -205,7 +231,7 @@ function reasonOf(issue: z.core.$ZodIssue): string {
 }
 
 function invalid(path: string, reason: string): BrokerError {
-  const hint = `correct the file, or move it away and write it anew with cocoon-net adopt or cocoon-net init`;
+  const hint = `correct the file, or move it away and create a new one with cocoon-net adopt or cocoon-net init`;
   return new BrokerError("invalid-config", `cannot use ${path}: ${reason}`, { hint });
 }
 

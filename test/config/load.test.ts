@@ -45,10 +45,8 @@ describe("precedence", () => {
     expect([config.bridge, config.sources.bridge]).toEqual([bridge, source]);
   });
 
-  test("an empty metrics address disables as a flag; an empty variable is none, as for the Go version", async () => {
-    expect((await load({ environment: { COCOON_NET_METRICS_ADDR: "" } })).metricsAddr).toBe(
-      ":9092",
-    );
+  test("an empty metrics address turns the listener off", async () => {
+    expect((await load({ environment: { COCOON_NET_METRICS_ADDR: "" } })).metricsAddr).toBe("");
     expect((await load({ flags: { metricsAddr: "" } })).metricsAddr).toBe("");
     expect((await load({})).metricsAddr).toBe(":9092");
   });
@@ -89,6 +87,39 @@ describe("spellings", () => {
     const environment = { COCOON_NET_SKIP_IPTABLES: "1" };
     expect((await load({ environment, flags: { skipIptables: "F" } })).skipIptables).toBe(false);
     expect((await load({ flags: { skipIptables: "t" } })).skipIptables).toBe(true);
+  });
+
+  test.each([
+    [
+      { file: "dhcp:\n  # leaseSeconds: 600\ndns:\n  # - 9.9.9.9\n" },
+      { dhcpLeaseSeconds: 86_400, dns: ["8.8.8.8", "1.1.1.1"] },
+    ],
+    [{ file: "dhcp:\n  leaseSeconds: 12h" }, { dhcpLeaseSeconds: 43_200 }],
+    [{ environment: { COCOON_NET_DHCP_LEASE_SECONDS: "1.1h30m" } }, { dhcpLeaseSeconds: 5_760 }],
+    [
+      { flags: { platform: "GKE", poolSize: "Auto", bridge: "Br0" } },
+      { platform: "gke", poolSize: "auto", bridge: "Br0" },
+    ],
+    [
+      { file: "skip-iptables: 1\ndurability: Relaxed" },
+      { skipIptables: true, durability: "relaxed" },
+    ],
+    [{ flags: { caFile: "ca.pem" } }, { caFile: join(process.cwd(), "ca.pem") }],
+  ])("%j is accepted", async (input, expected) => {
+    expect(await load(input)).toMatchObject(expected);
+  });
+
+  test("a caller that asks for problems gets every unknown key, and the other settings", async () => {
+    const hints: string[] = [];
+    const config = await load({
+      file: "soket: /a\nbridge: br7\nsubnt:",
+      onProblem: ({ hint }) => hints.push(hint),
+    });
+    expect([config.bridge, ...hints]).toEqual([
+      "br7",
+      "did you mean socket?",
+      "did you mean subnet?",
+    ]);
   });
 
   test("switches and nested keys", async () => {
@@ -149,8 +180,8 @@ describe("errors name their source", () => {
     ],
     [
       "relative path",
-      { flags: { stateDir: "state" } },
-      'flag --state-dir: "state" is not an absolute path',
+      { environment: { COCOON_NET_STATE_DIR: "state" } },
+      'variable COCOON_NET_STATE_DIR: "state" is not an absolute path',
     ],
     ["unknown key", { file: "brigde: cni0" }, "unknown key brigde"],
     ["not a map", { file: "- bridge" }, "holds a list"],

@@ -21,11 +21,39 @@ const text = JSON.stringify({
 test("an address outside the subnet is given to nobody, a name server without address is told to nobody", () => {
   const file = parsePoolFile(text, "pool.json");
   expect(leftOut(file)).toBe(
-    "10.8.0.2 and 1 more in ips: not in 10.9.0.0/24, given to nobody; dns.example in dnsServers: no address, told to no guest",
+    "10.8.0.2 and 1 more in ips: not in 10.9.0.0/24, never allocated; dns.example in dnsServers: not an IP address, skipped",
   );
   const pool = poolOf(file, "pool.json");
   expect([ip("10.9.0.2"), ip("10.8.0.2")].map((one) => isOfPool(pool, one))).toEqual([true, false]);
   expect(formatPoolFile(file)).toContain("dns.example");
+});
+
+test("it is read as the Go version reads it, and unknown fields are written back", () => {
+  const file = parsePoolFile(
+    JSON.stringify({
+      Platform: "gke",
+      SUBNET: "10.9.0.0/24",
+      gateway: "10.9.0.1",
+      nodeName: null,
+      IPs: ["10.9.0.2", "10.9.0.300"],
+      dropCidrs: ["10.0.0.0/8"],
+      drop_internal_access: true,
+      Owner: { Subnet: null },
+      blocks: [{ Subnet: "10.7.0.0/28", gateway: "10.7.0.1", note: "kept" }],
+    }),
+    "pool.json",
+  );
+  expect(file).toMatchObject({ nodeName: "", ips: ["10.9.0.2"], dropCIDRs: ["10.0.0.0/8"] });
+  expect(leftOut(file)).toBe(
+    '"10.9.0.300" in ips: not an IP address, skipped; unknown key "drop_internal_access" is ignored (did you mean dropInternalAccess?)',
+  );
+  const written = JSON.parse(formatPoolFile(file));
+  expect(written).toMatchObject({
+    ips: ["10.9.0.2", "10.9.0.300"],
+    Owner: { Subnet: null },
+    blocks: [{ note: "kept" }],
+  });
+  expect(written).not.toHaveProperty("dropCidrs");
 });
 
 test("a file keeps the mode that somebody gave it", async () => {
