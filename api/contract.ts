@@ -34,6 +34,8 @@ export const cniAnswer = z.object({
   stderr: z.optional(z.string()),
   /** Opaque; to be sent back after the result was written to stdout. */
   confirm: z.optional(z.string()),
+  /** The call failed because the broker is starting or stopping. The plugin repeats it. */
+  restarting: z.optional(z.literal(true)),
 });
 export type CniAnswer = z.infer<typeof cniAnswer>;
 

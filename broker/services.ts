@@ -114,7 +114,8 @@ export function createServices(options: ServicesOptions): Services {
   const node = {
     pool: () => pool,
     serving: () => health.notServing === undefined,
-    unfit: () => health.unfit ?? closed(),
+    unfit: () => health.unfit,
+    closed,
   };
   const cni = createCni({ leasing: containers, node, bootId, readText: options.readText });
   let waiting = 0;

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { waitFor } from "#test/kit/wait-for.ts";
 import { container } from "#test/kit/book.ts";
 import * as guests from "./guest-scenarios.ts";
-import { NETWORK, addressOf } from "#test/kit/plugin-call.ts";
+import { NETWORK, NO_WAIT, addressOf, succeeded } from "#test/kit/plugin-call.ts";
 import { type LeasingNode, startLeasingNode } from "#test/kit/leasing-node.ts";
 
 const KILLS = 8;
@@ -48,13 +48,43 @@ it(`keeps its word over ${KILLS} kills under load (NODE-1, NODE-4)`, async () =>
   await node.agree();
 });
 
+it("no ADD, CHECK or STATUS fails while the broker is restarted or killed", async () => {
+  // A loaded test machine may need more than the default 10 s to start a broker.
+  const ipam = { strict: true, waitSeconds: 120 };
+  for (const end of ["stop", "kill"] as const) {
+    const stop = new AbortController();
+    const before = answered;
+    const work = async (worker: number) => {
+      for (let number = 0; !stop.signal.aborted; number += 1) {
+        const id = `${end}-${worker}-${number}`;
+        node.book.held(
+          container(id, NETWORK),
+          addressOf(await node.call({ verb: "ADD", id, ipam })),
+        );
+        answered += 1;
+        succeeded(await node.call({ verb: "CHECK", id, ipam }));
+        succeeded(await node.call({ verb: "STATUS", ipam }));
+        await node.del(id);
+      }
+    };
+    const restart = async () => {
+      await waitFor(() => answered > before + WORKERS, { what: "answers" });
+      await node.broker[end]();
+      await node.broker.start();
+      stop.abort();
+    };
+    await Promise.all([restart(), ...Array.from({ length: WORKERS }, (_, worker) => work(worker))]);
+    await node.agree();
+  }
+});
+
 /** One container after the other: each added, and deleted again but for the first ones. */
 async function comeAndGo(name: string, stop: AbortSignal): Promise<void> {
   for (let number = 0; !stop.aborted; number += 1) {
     const id = `${name}-${number}`;
     const holder = container(id, NETWORK);
     node.book.asked(holder);
-    const added = await node.call({ verb: "ADD", id });
+    const added = await node.call({ verb: "ADD", id, ...NO_WAIT });
     if (added.code === 0) {
       answered += 1;
       node.book.held(holder, addressOf(added));

@@ -136,8 +136,8 @@ test.each([
   ],
   [
     "a bad address",
-    JSON.stringify({ ...local, ips: ["10.77.0.2", "10.77.0.300"] }),
-    `ips.1: "10.77.0.300" is not an IP address`,
+    JSON.stringify({ ...local, away: ["10.77.0.2", "10.77.0.300"] }),
+    `away.1: "10.77.0.300" is not an IP address`,
   ],
   [
     "a card whose name would be read as more",
