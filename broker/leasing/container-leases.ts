@@ -15,15 +15,17 @@ import {
 } from "#core/decide/detach.ts";
 import { type ContainerOwner, type Lease } from "#core/ledger/lease.ts";
 import type { Pool } from "#core/address/range.ts";
+import type { VmLeasing } from "./vm-leasing.ts";
 import type { Leasing } from "./writer.ts";
 
 export interface ContainersOptions {
   readonly leasing: Leasing;
+  readonly vms?: Pick<VmLeasing, "identifyAttachment" | "reuseOne" | "canReuse">;
   readonly closed: Closed;
   readonly routeStands: (ip: Ip) => Promise<boolean>;
 }
 
-export function createContainers({ leasing, closed, routeStands }: ContainersOptions) {
+export function createContainers({ leasing, vms, closed, routeStands }: ContainersOptions) {
   const { ledger } = leasing;
   const refuseWhenClosed = (): void => {
     const reason = closed();
@@ -35,9 +37,17 @@ export function createContainers({ leasing, closed, routeStands }: ContainersOpt
   return {
     async attach(request: AttachRequest): Promise<AttachOutcome> {
       refuseWhenClosed();
-      const outcome = await leasing.submit("ADD", (state, moment) =>
-        decideAttach(state, request, moment),
-      );
+      const identifying = vms?.identifyAttachment(request);
+      const identified = identifying === undefined ? request : await identifying;
+      const add = (): Promise<AttachOutcome> =>
+        leasing.submit("ADD", (state, moment) => decideAttach(state, identified, moment));
+      let outcome = await add();
+      while (
+        outcome.kind === "refused" &&
+        outcome.error.code === "pool-exhausted" &&
+        (await vms?.reuseOne(request.pool)) === true
+      )
+        outcome = await add();
       // The process may have stood still meanwhile. The runtime sends a DEL for what failed.
       refuseWhenClosed();
       return outcome;
@@ -56,6 +66,7 @@ export function createContainers({ leasing, closed, routeStands }: ContainersOpt
       leasing.submit("GC", (state, moment) => decideCollect(state, request, moment)),
     check: (owner: ContainerOwner): readonly Lease[] => ledger.heldByContainer(owner),
     routeStands,
-    available: (pool: Pool): bigint => availableIn(ledger, pool),
+    available: (pool: Pool): bigint =>
+      availableIn(ledger, pool) || (vms?.canReuse(pool) === true ? 1n : 0n),
   };
 }

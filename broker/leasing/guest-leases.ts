@@ -5,10 +5,12 @@ import type { Ip, Mac } from "#core/address/address.ts";
 import {
   type BindOutcome,
   type BindRequest,
+  type GuestFacts,
   addressOfGuest,
   decideBind,
   decideDecline,
   decideGuestRelease,
+  nameOfRequest,
   offerAddress,
 } from "#core/decide/guest.ts";
 import { DECLINE_LIMIT } from "#core/limits.ts";
@@ -30,6 +32,15 @@ interface PendingBinding {
   refused?: string | undefined;
 }
 
+export interface OfferRequest extends GuestFacts, Pick<BindRequest, "mac" | "guest"> {
+  readonly requested?: Ip;
+}
+export type OfferAnswer =
+  | { readonly kind: "offer"; readonly ip: Ip }
+  | { readonly kind: "exhausted" }
+  | { readonly kind: "limited" }
+  | { readonly kind: "closed" };
+
 export interface GuestsOptions {
   readonly leasing: Leasing;
   readonly pool: Pool;
@@ -42,21 +53,14 @@ export function createGuests({ leasing, pool, closed, emit }: GuestsOptions) {
   const declines = new Map<Mac, number[]>();
   const bindings = new Map<string, PendingBinding>();
   return {
-    offer({
-      mac,
-      requested,
-    }: {
-      readonly mac: Mac;
-      readonly requested?: Ip;
-    }):
-      | { readonly kind: "offer"; readonly ip: Ip }
-      | { readonly kind: "exhausted" }
-      | { readonly kind: "closed" } {
+    offer(request: OfferRequest): OfferAnswer {
+      const { mac, requested } = request;
       if (closed(mac) !== undefined && addressOfGuest(ledger, pool, mac) === undefined)
         return { kind: "closed" };
-      const outcome = offerAddress(ledger, pool, mac, requested, leasing.moment().now);
-      if (outcome.kind === "exhausted") emit({ event: "pool.exhausted", pool: pool.name });
-      else if (outcome.shortened)
+      const outcome = offerAddress(ledger, pool, mac, requested, leasing.moment().now, request);
+      if (outcome.kind === "exhausted")
+        emit({ event: "pool.exhausted", pool: pool.name, mac, ...nameOfRequest(request) });
+      else if (outcome.kind === "offer" && outcome.shortened)
         emit({ event: "cooling.shortened", ip: outcome.ip, pool: pool.name });
       return outcome;
     },

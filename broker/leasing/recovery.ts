@@ -88,6 +88,7 @@ export function ageOf(record: LedgerRecord): number {
     case "affinity":
       return record.affinity.at;
     case "cursor":
+    case "reservation":
     case "meta":
       return 0;
     default:

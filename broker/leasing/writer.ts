@@ -155,7 +155,7 @@ export class Leasing {
       // Never caught: with half of a change in memory, as where memory lacks, only a new start from the disk is safe.
       const inverse = this.ledger.apply(decision.changes);
       inverses.push(inverse);
-      changes.push(...decision.changes);
+      for (const change of decision.changes) changes.push(change);
       decided.push({ waiting, decision, inverse });
     }
     if (changes.length > 0 && !(await this.#persist(decided, changes, inverses))) return;

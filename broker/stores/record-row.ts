@@ -1,8 +1,15 @@
 // Ledger records as rows: parts in fixed places, which are shorter than named ones and quicker to read.
 
 import type { Ip, Mac } from "#core/address/address.ts";
-import type { Attachment, GuestDetails, Lease, Owner, OwnerKey } from "#core/ledger/lease.ts";
-import type { LedgerRecord } from "#core/ledger/record.ts";
+import type {
+  Attachment,
+  CocoonVm,
+  GuestDetails,
+  Lease,
+  Owner,
+  OwnerKey,
+} from "#core/ledger/lease.ts";
+import { type LedgerRecord, reservationName } from "#core/ledger/record.ts";
 import type { Millis } from "#core/time.ts";
 import {
   boottime,
@@ -32,6 +39,10 @@ export function rowOf(record: LedgerRecord): readonly unknown[] {
       return [record.affinity.mac, record.affinity.ip, record.affinity.at];
     case "cursor":
       return [record.cursor.name, record.cursor.ip];
+    case "reservation": {
+      const { holder, ip, lastUser } = record.reservation;
+      return [reservationName(holder), ip, lastUser];
+    }
     case "meta":
       return [record.meta.name, record.meta.value];
     default:
@@ -54,12 +65,24 @@ function readRecord(kind: string, row: readonly unknown[]): LedgerRecord {
     case "affinity":
       return { kind, affinity: { mac: mac(first), ip: ip(second), at: number(third) } };
     case "cursor":
-      return { kind, cursor: { name: text(first), ip: ip(second) } };
+      return readCursor(text(first), ip(second), third ?? null);
     case "meta":
       return { kind, meta: { name: oneOf(first, metaNames), value: text(second) } };
     default:
       return refuse();
   }
+}
+
+/** A cursor, or a reservation that is stored as one (see `reservationName`). */
+function readCursor(name: string, ip: Ip, lastUser: unknown): LedgerRecord {
+  const [, kind, holderName] = /^reserved:(mac|vm) (.+)$/s.exec(name) ?? [];
+  if (holderName === undefined) return { kind: "cursor", cursor: { name, ip } };
+  const holder =
+    kind === "mac"
+      ? ({ kind, name: mac(holderName) } as const)
+      : ({ kind: "vm", name: holderName } as const);
+  const used = lastUser === null ? {} : { lastUser: text(lastUser) };
+  return { kind: "reservation", reservation: { ip, holder, ...used } };
 }
 
 function readOwnerKey(value: unknown): OwnerKey {
@@ -68,8 +91,8 @@ function readOwnerKey(value: unknown): OwnerKey {
 }
 
 function leaseRow(lease: Lease): readonly unknown[] {
-  const { owner, attachment, guest } = lease;
-  return [
+  const { owner, attachment, guest, cocoon } = lease;
+  const row: unknown[] = [
     lease.ip,
     lease.pool,
     lease.state,
@@ -85,6 +108,9 @@ function leaseRow(lease: Lease): readonly unknown[] {
     attachment === undefined ? undefined : attachmentRow(attachment),
     guest === undefined ? undefined : [guest.hostname, guest.clientId, guest.vmID],
   ];
+  // Older releases ignore further parts.
+  if (cocoon !== undefined) row.push([cocoon.id, cocoon.name, cocoon.nic]);
+  return row;
 }
 
 function ownerRow(owner: Owner): readonly unknown[] {
@@ -129,6 +155,7 @@ interface Parts {
   owner?: Owner;
   attachment?: Attachment;
   guest?: GuestDetails;
+  cocoon?: CocoonVm;
 }
 
 /** Texts that most leases have in common, each in memory once instead of in each of tens of thousands of leases. */
@@ -165,6 +192,7 @@ function readLease(row: readonly unknown[]): Lease {
   if (row[12] !== null) lease.owner = readOwner(parts(row[12]));
   if (row[13] !== null) lease.attachment = readAttachment(parts(row[13]));
   if (row[14] !== null) lease.guest = readGuest(parts(row[14]));
+  if ((row[15] ?? null) !== null) lease.cocoon = readVm(parts(row[15]));
   return isLease(lease) ? lease : refuse();
 }
 
@@ -229,6 +257,12 @@ function readGuest([hostname, clientId, vmID = null]: readonly unknown[]): Guest
   if (vmID !== null) guest.vmID = text(vmID);
   return guest;
 }
+
+const readVm = ([id, name, nic]: readonly unknown[]): CocoonVm => ({
+  id: text(id),
+  name: text(name),
+  nic: number(nic),
+});
 
 function parts(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : refuse();

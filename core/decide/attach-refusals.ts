@@ -5,12 +5,15 @@ import { type Pool, type RangeSet, describeSet, rangeFor } from "#core/address/r
 import { BrokerError } from "#core/errors.ts";
 import { type ContainerOwner, type Lease, describeOwner } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
+import { idleReservations } from "./capacity.ts";
 
 /** host-local's beginning of the message, then what the pool looks like and what to do. */
 export function exhausted(ledger: Ledger, pool: Pool, ranges: RangeSet): BrokerError {
   const states = (["leased", "offered", "cooling", "quarantined"] as const).map(
     (state) => `${state} ${ledger.count(pool.name, state)}`,
   );
+  const reserved = idleReservations(ledger, pool);
+  if (reserved > 0) states.push(`reserved ${reserved}`);
   return new BrokerError(
     "pool-exhausted",
     `no IP addresses available in range set: ${describeSet(ranges)}`,

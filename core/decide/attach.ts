@@ -16,6 +16,7 @@ import type { BusinessEvent } from "#core/events.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import {
   type Attachment,
+  type CocoonVm,
   type ContainerLease,
   type ContainerOwner,
   type Lease,
@@ -24,6 +25,7 @@ import {
 } from "#core/ledger/lease.ts";
 import { isAllocatable } from "#core/space/pool.ts";
 import { type Pool, type RangeSet, rangeFor } from "#core/address/range.ts";
+import { alreadyReserved, recordUse, reservationFor } from "./reserve.ts";
 import { Draft } from "./decision-draft.ts";
 import { type DecisionTime, type Millis, isOlder } from "#core/time.ts";
 
@@ -37,6 +39,7 @@ export interface AttachRequest {
   readonly strict: boolean;
   readonly sticky?: string;
   readonly mac?: Mac;
+  readonly cocoon?: CocoonVm;
 }
 export type AttachOutcome =
   /** In range-set order. */
@@ -108,14 +111,17 @@ function replay(
 ): Decision<AttachOutcome> {
   const draft = new Draft(ledger);
   const leases = held.map((lease): ContainerLease => {
+    const { mac: earlierMac, ...kept } = lease;
     const { attachment } = lease;
     const late = isOlder(request.attachment.stamp, attachment.stamp, moment.bootId);
     const isOfThisBoot = attachment.stamp.bootId === request.attachment.stamp.bootId;
+    // A new call may be for a new interface: a MAC that was learned by DHCP would pin the wrong neighbour.
+    const mac = request.mac ?? (late ? earlierMac : undefined);
     return {
-      ...lease,
+      ...kept,
       attachment: late ? attachment : request.attachment,
       ...(isOfThisBoot || late ? {} : { provisional: true }),
-      ...(request.mac === undefined ? {} : { mac: request.mac }),
+      ...(mac === undefined ? {} : { mac }),
     };
   });
   for (const lease of leases) {
@@ -148,18 +154,20 @@ function allocate(
     const choice =
       asked === undefined
         ? chooseFor(ledger, request, set, held)
-        : takeRequested(ledger, ranges, asked, held);
+        : takeRequested(ledger, request, ranges, asked);
     if (choice instanceof BrokerError) {
+      const { podNamespace = "default", podName } = request.attachment;
+      const name = podName === undefined ? request.cocoon?.name : `${podNamespace}/${podName}`;
       const events =
         choice.code === "pool-exhausted"
-          ? [{ event: "pool.exhausted", pool: request.pool.name } as const]
+          ? [{ event: "pool.exhausted", pool: request.pool.name, ...(name && { name }) } as const]
           : [];
       return unchanged({ kind: "refused", error: choice }, events);
     }
     const lease = bound(draft, request, set, choice.ip, moment.now);
     leases.push(lease);
     draft.put(lease);
-    draft.changes.push({
+    draft.changes.push(...recordUse(reservationFor(ledger, request), lease.ip, request.owner), {
       op: "put",
       record: { kind: "cursor", cursor: { name: cursorName(request.pool, set), ip: choice.ip } },
     });
@@ -185,6 +193,11 @@ function chooseFor(
   set: number,
   held: readonly Lease[],
 ): Choice | BrokerError {
+  const reserved = reservationFor(ledger, request)?.ip;
+  if (reserved !== undefined) {
+    const choice = takeRequested(ledger, request, request.pool.sets[set] ?? [], reserved);
+    if (!(choice instanceof BrokerError)) return choice;
+  }
   const kept = request.sticky === undefined ? [] : ledger.stickyFor(request.sticky);
   return (
     chooseAddress(ledger, request.pool, set, [...held, ...kept]) ??
@@ -198,13 +211,16 @@ function chooseFor(
  */
 function takeRequested(
   ledger: Ledger,
+  request: AttachRequest,
   ranges: RangeSet,
   ip: Ip,
-  held: readonly Lease[],
 ): Choice | BrokerError {
   if (!isAllocatable(ranges, ip)) return excluded(ranges, ip);
   const lease = ledger.lease(ip);
-  const mine = held.some((own) => own.ip === ip);
+  const mine = ledger.heldByContainer(request.owner).some((own) => own.ip === ip);
+  const reservation = ledger.reservations.at(ip);
+  if (!mine && reservation !== undefined && reservation !== reservationFor(ledger, request))
+    return alreadyReserved(reservation);
   if (
     (lease === undefined || lease.state === "cooling" || mine) &&
     ledger.offer(ip) === undefined
@@ -236,7 +252,7 @@ function bound(
   ip: Ip,
   now: Millis,
 ): ContainerLease {
-  const { owner, attachment, pool, sticky, mac } = request;
+  const { owner, attachment, pool, sticky, mac, cocoon } = request;
   return {
     ip,
     pool: pool.name,
@@ -249,6 +265,7 @@ function bound(
     attachment,
     routed: pool.routed,
     ...(sticky === undefined ? {} : { sticky }),
+    ...(cocoon === undefined ? {} : { cocoon }),
     ...(mac === undefined ? {} : { mac }),
   };
 }

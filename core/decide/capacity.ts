@@ -2,7 +2,7 @@
 
 import { ipFamily } from "#core/address/address.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
-import { poolSize } from "#core/space/pool.ts";
+import { isOfPool, placeOfFamily, poolSize } from "#core/space/pool.ts";
 import { type Pool, type RangeSet, rangeFor } from "#core/address/range.ts";
 
 /**
@@ -14,6 +14,20 @@ export function availableIn(ledger: Ledger, pool: Pool): bigint {
   return bySet.reduce((least, next) => (next < least ? next : least), bySet[0] ?? 0n);
 }
 
+/** Whether a tenth of the pool's IPv4 addresses stays available when one more is taken. */
+export function hasSpare(ledger: Ledger, pool: Pool): boolean {
+  const set = pool.sets[placeOfFamily(pool, 4)] ?? [];
+  const tenth = (poolSize(set) + 9n) / 10n;
+  const free = freeIn(ledger, set);
+  return free > tenth || free + coolingIn(ledger, set) > tenth;
+}
+
+/** How many addresses of the pool would be free without their reservation. */
+export const idleReservations = (ledger: Ledger, pool: Pool): number =>
+  [...ledger.reservations.all()].filter(
+    ({ ip }) => isOfPool(pool, ip) && (ledger.lease(ip) ?? ledger.offer(ip)) === undefined,
+  ).length;
+
 function freeIn(ledger: Ledger, set: RangeSet): bigint {
   const taken = set.map(({ family, first, last }) => ledger.space.countTaken(family, first, last));
   const free = poolSize(set) - taken.reduce((sum, count) => sum + count, 0n);
@@ -23,6 +37,7 @@ function freeIn(ledger: Ledger, set: RangeSet): bigint {
 function coolingIn(ledger: Ledger, set: RangeSet): bigint {
   let cooling = 0n;
   for (const { ip } of ledger.cooling()) {
+    if ((ledger.reservations.at(ip) ?? ledger.offer(ip)) !== undefined) continue;
     if (set[0]?.family === ipFamily(ip) && rangeFor(set, ip) !== undefined) cooling++;
   }
   return cooling;

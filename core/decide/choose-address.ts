@@ -28,7 +28,7 @@ export function chooseAddress(
 ): Choice | undefined {
   const ranges: RangeSet = pool.sets[set] ?? [];
   for (const lease of own) {
-    if (isAllocatable(ranges, lease.ip) && ledger.offer(lease.ip) === undefined) {
+    if (isOpen(ledger, ranges, lease.ip)) {
       return { ip: lease.ip, shortened: false };
     }
   }
@@ -41,6 +41,11 @@ export function chooseAddress(
   const oldest = oldestCooling(ledger, ranges);
   return oldest === undefined ? undefined : { ip: oldest.ip, shortened: true };
 }
+
+const isOpen = (ledger: Ledger, ranges: RangeSet, ip: Ip): boolean =>
+  isAllocatable(ranges, ip) &&
+  ledger.offer(ip) === undefined &&
+  ledger.reservations.at(ip) === undefined;
 
 /** A node uses up one block after the other, so that the last ones can be given back as a whole. */
 function blocksOf(ranges: RangeSet): readonly RangeSet[] {
@@ -61,7 +66,7 @@ const blocksOfSet = new WeakMap<RangeSet, readonly RangeSet[]>();
 function oldestCooling(ledger: Ledger, ranges: RangeSet): Lease | undefined {
   let sticky: Lease | undefined;
   for (const lease of ledger.cooling()) {
-    if (!isAllocatable(ranges, lease.ip) || ledger.offer(lease.ip) !== undefined) continue;
+    if (!isOpen(ledger, ranges, lease.ip)) continue;
     if (lease.sticky === undefined) return lease;
     sticky ??= lease;
   }

@@ -137,7 +137,7 @@ function timed(
   const cooling = [...ledger.cooling()];
   const cooled = cooling.map((lease) => become.lease(lease));
   if (cooled.some((next, index) => isChanged(cooling[index] ?? next, next)))
-    changes.push(...cooled.map(putLease));
+    for (const lease of cooled) changes.push(putLease(lease));
   for (const tombstone of ledger.tombstones().values()) {
     const next = become.tombstone(tombstone);
     const record: LedgerRecord = { kind: "tombstone", tombstone: next };

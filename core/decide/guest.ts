@@ -5,7 +5,7 @@ import { chooseAddress, cursorName } from "./choose-address.ts";
 import { type Decision, unchanged } from "./effects.ts";
 import type { ReleaseReason } from "#core/events.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
-import type { GuestDetails, GuestOwner, Lease } from "#core/ledger/lease.ts";
+import type { CocoonVm, GuestDetails, GuestLease, GuestOwner, Lease } from "#core/ledger/lease.ts";
 import {
   COOLING_TIME,
   OFFER_HOLD,
@@ -15,16 +15,33 @@ import {
 } from "#core/limits.ts";
 import { isOfPool, placeOfFamily, poolSize } from "#core/space/pool.ts";
 import type { Pool } from "#core/address/range.ts";
+import {
+  containerOf,
+  isOfLastTenth,
+  obstacleTo,
+  preferred,
+  reservedAddress,
+} from "./guest-address.ts";
+import { recordUse } from "./reserve.ts";
 import { Draft } from "./decision-draft.ts";
 import type { DecisionTime, Millis } from "#core/time.ts";
 
 export type OfferOutcome =
   | { readonly kind: "offer"; readonly ip: Ip; readonly shortened: boolean }
-  | { readonly kind: "exhausted" };
+  | { readonly kind: "exhausted" }
+  /** The addresses that are left are kept for the first MAC of each port. */
+  | { readonly kind: "limited" };
+
+/** What the host knows about the sender of a request. */
+export interface GuestFacts {
+  /** The MAC is not its port's first since the carrier rose. */
+  readonly additional?: boolean | undefined;
+  readonly cocoon?: CocoonVm | undefined;
+}
 
 /**
- * Finds an address for a DISCOVER and holds it at once, in memory: an offer is not worth a commit. The order is that of
- * RFC 2131 4.3.1.
+ * Finds an address for a DISCOVER and holds it at once, in memory: an offer is not worth a commit. A reservation comes first,
+ * then the order of RFC 2131 4.3.1.
  */
 export function offerAddress(
   ledger: Ledger,
@@ -32,15 +49,20 @@ export function offerAddress(
   mac: Mac,
   requested: Ip | undefined,
   now: Millis,
+  { additional, cocoon }: GuestFacts = {},
 ): OfferOutcome {
   ledger.offers.lapse(now);
+  const reserved = reservedAddress(ledger, pool, mac, cocoon);
   const settled = addressOfGuest(ledger, pool, mac);
-  if (settled !== undefined) return { kind: "offer", ip: settled, shortened: false };
+  if (settled !== undefined && (reserved ?? settled) === settled)
+    return { kind: "offer", ip: settled, shortened: false };
   const place = placeOfFamily(pool, 4);
+  const own = reserved ?? preferred(ledger, pool, mac, requested);
   const choice =
-    preferred(ledger, pool, mac, requested) ??
-    chooseAddress(ledger, pool, place, ledger.cooledByGuest(mac));
+    own === undefined ? chooseAddress(ledger, pool, place, []) : { ip: own, shortened: false };
   if (choice === undefined) return { kind: "exhausted" };
+  if (additional === true && (choice.shortened || isOfLastTenth(ledger, pool, choice.ip)))
+    return { kind: "limited" };
   const until = now + holdTime(ledger, pool);
   ledger.offerTo(
     { ip: choice.ip, pool: pool.name, mac, since: now, until },
@@ -50,7 +72,7 @@ export function offerAddress(
 }
 
 export type BindMode = "selecting" | "init-reboot" | "renewing" | "rebinding" | "rapid-commit";
-export interface BindRequest {
+export interface BindRequest extends GuestFacts {
   readonly mac: Mac;
   readonly ip: Ip;
   readonly mode: BindMode;
@@ -71,8 +93,11 @@ export function decideBind(
   moment: DecisionTime,
 ): Decision<BindOutcome> {
   const { mac, ip, mode, seconds } = request;
+  const name = nameOfRequest(request);
   const refuse = (reason: string) =>
-    unchanged<BindOutcome>({ kind: "refused", reason }, [{ event: "dhcp.refused", mac, reason }]);
+    unchanged<BindOutcome>({ kind: "refused", reason }, [
+      { event: "dhcp.refused", mac, reason, ...name },
+    ]);
   const family = ipFamily(ip);
   const container = containerOf(ledger, pool, mac, family);
   if (container !== undefined) {
@@ -87,13 +112,22 @@ export function decideBind(
   if (held !== undefined && held.ip !== ip && mode !== "selecting" && mode !== "rapid-commit") {
     return refuse("the guest's lease is for another address");
   }
-  const obstacle = obstacleTo(ledger, pool, mac, ip);
+  const reserved = reservedAddress(ledger, pool, mac, request.cocoon);
+  const obstacle = reserved === ip ? undefined : obstacleTo(ledger, pool, mac, ip);
   if (obstacle !== undefined) return refuse(obstacle);
+  // A running VM keeps its address. It moves to a new reservation when it next starts its network.
+  const isRunning = held !== undefined && (mode === "renewing" || mode === "rebinding");
+  if ((reserved ?? ip) !== ip && !isRunning)
+    return refuse(`${reserved} is reserved for this guest`);
+  if (request.additional === true && isOfLastTenth(ledger, pool, ip))
+    return refuse("the last tenth of the pool is kept for the first MAC of each port");
   const draft = new Draft(ledger);
   if (held !== undefined && held.ip !== ip) draft.release(held, moment.now, "moved");
   const renewed = held?.ip === ip;
-  const lease = leaseFor(draft, pool, request, renewed ? held : undefined, moment.now);
+  const lease = leaseFor(draft, pool, request, held, moment.now);
   draft.put(lease);
+  if (reserved === ip)
+    draft.changes.push(...recordUse(ledger.reservations.at(ip), ip, lease.owner));
   if (!renewed)
     draft.changes.push({
       op: "put",
@@ -111,6 +145,14 @@ export function decideBind(
     renewed,
   });
   return draft.decision({ kind: "bound", ip, seconds });
+}
+
+/** For events, so that an operator finds a refusal by name. No decision rests on it. */
+export function nameOfRequest({ cocoon, guest }: Pick<BindRequest, "cocoon" | "guest">): {
+  name?: string;
+} {
+  const name = cocoon?.name ?? guest?.hostname;
+  return name === undefined ? {} : { name };
 }
 
 /** RELEASE: only the lease of that very MAC and address; a container's address is not the guest's to give back. */
@@ -163,61 +205,22 @@ export function decideDecline(
   return draft.decision({ quarantined: hasRoom });
 }
 
-/** The lease of the container with this MAC, as far as the pool reaches: not one of another bridge. */
-const containerOf = (ledger: Ledger, pool: Pool, mac: Mac, family: Family): Lease | undefined =>
-  ledger.containersOfMac(mac).find(({ ip }) => ipFamily(ip) === family && isOfPool(pool, ip));
-
 /** The IPv4 address that the guest is told, whatever it asks for; undefined when it would get one that it does not hold yet. */
 export function addressOfGuest(ledger: Ledger, pool: Pool, mac: Mac): Ip | undefined {
   const held = ledger.heldByGuest(mac).find(({ ip }) => ipFamily(ip) === 4 && isOfPool(pool, ip));
   return (containerOf(ledger, pool, mac, 4) ?? held)?.ip;
 }
 
-/** An offer still held, the last address, or the one asked for: each only while nobody else has it. */
-function preferred(
-  ledger: Ledger,
-  pool: Pool,
-  mac: Mac,
-  requested: Ip | undefined,
-): { ip: Ip; shortened: boolean } | undefined {
-  const offered = ledger.offers.of(mac);
-  if (offered !== undefined && obstacleTo(ledger, pool, mac, offered.ip) === undefined)
-    return { ip: offered.ip, shortened: false };
-  for (const cooled of ledger.cooledByGuest(mac)) {
-    if (obstacleTo(ledger, pool, mac, cooled.ip) === undefined)
-      return { ip: cooled.ip, shortened: false };
-  }
-  for (const ip of [ledger.affinity(mac)?.ip, requested]) {
-    if (ip !== undefined && obstacleTo(ledger, pool, mac, ip) === undefined)
-      return { ip, shortened: false };
-  }
-  return undefined;
-}
-
-/** Why the MAC may not have the address; undefined when it may. */
-function obstacleTo(ledger: Ledger, pool: Pool, mac: Mac, ip: Ip): string | undefined {
-  if (!isOfPool(pool, ip)) return "the address is not in the pool";
-  const offer = ledger.offer(ip);
-  if (offer !== undefined && offer.mac !== mac) return "the address is offered to another guest";
-  const lease = ledger.lease(ip);
-  if (lease === undefined) return undefined;
-  // Offered while it cooled. The offer gives no right to more: a commit that failed may have brought the holder back.
-  if (offer?.mac === mac && lease.state === "cooling") return undefined;
-  if (lease.owner?.kind === "guest" && lease.owner.mac === mac && lease.state !== "quarantined")
-    return undefined;
-  if (lease.owner?.kind === "found" && lease.mac === mac) return undefined;
-  return `the address is ${lease.state} for another owner`;
-}
-
 function leaseFor(
   draft: Draft,
   pool: Pool,
   request: BindRequest,
-  renewed: Lease | undefined,
+  held: Lease | undefined,
   now: Millis,
-): Lease {
-  const { mac, ip, seconds, guest } = request;
-  const vmID = renewed?.guest?.vmID;
+): GuestLease {
+  const { mac, ip, seconds, guest, cocoon = held?.cocoon } = request;
+  const renewed = held?.ip === ip ? held : undefined;
+  const vmID = held?.guest?.vmID;
   const told = guest ?? renewed?.guest;
   const details = vmID === undefined ? told : { ...told, vmID };
   return {
@@ -231,6 +234,7 @@ function leaseFor(
     since: renewed?.since ?? now,
     until: now + seconds * 1_000,
     ...(details === undefined ? {} : { guest: details }),
+    ...(cocoon === undefined ? {} : { cocoon }),
   };
 }
 

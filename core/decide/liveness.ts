@@ -3,13 +3,17 @@
 import type { Ip } from "#core/address/address.ts";
 import type { Finding } from "#core/events.ts";
 import { type Attachment, type Lease, showsUse } from "#core/ledger/lease.ts";
+import { isCocoonVm } from "#core/ledger/vm.ts";
 import { FOUND_GRACE, GONE_GRACE, PROVISIONAL_GRACE, SECOND_LOOK } from "#core/limits.ts";
 import type { NamespaceState, Sighting } from "#core/ports.ts";
 import { type Millis, isOlder } from "#core/time.ts";
 
-/** Leases that can be judged: containers' and those of addresses that were found in use. Guests' end with their time. */
-export const isJudged = ({ state, owner }: Lease): boolean =>
-  state === "leased" && (owner?.kind === "container" || owner?.kind === "found");
+/**
+ * Leases that can be judged: containers' and those of addresses that were found in use. Guests' end with their time. A Cocoon
+ * VM has no namespace while it is stopped and may be silent while it runs, so no evidence ends its lease.
+ */
+export const isJudged = (lease: Lease): boolean =>
+  lease.state === "leased" && lease.owner.kind !== "guest" && !isCocoonVm(lease);
 
 /** From when on evidence against the lease counts. */
 export function judgedFrom({ owner, since }: Lease): Millis {

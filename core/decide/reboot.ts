@@ -2,22 +2,22 @@
 
 import type { Ip } from "#core/address/address.ts";
 import type { Decision } from "./effects.ts";
-import { isOfEarlierBoot } from "./liveness.ts";
+import { isJudged, isOfEarlierBoot } from "./liveness.ts";
 import type { Lease } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { Draft } from "./decision-draft.ts";
 import type { DecisionTime } from "#core/time.ts";
 
 /** The address is held for a container of an earlier boot. */
-const isLeft = ({ state, attachment }: Lease, bootId: string): boolean =>
-  state === "leased" && attachment !== undefined && isOfEarlierBoot(attachment, bootId);
+const isLeft = (lease: Lease, bootId: string): boolean =>
+  lease.attachment !== undefined && isOfEarlierBoot(lease.attachment, bootId) && isJudged(lease);
 
 /** Whether {@link decideReboot} has anything to look at. */
 export const isAfterReboot = (ledger: Ledger, bootId: string): boolean =>
   [...ledger.leases()].some((lease) => isLeft(lease, bootId));
 
 /**
- * Ends the containers' leases of earlier boots. Guests keep theirs, a sticky address waits for its name, and one that a
+ * Ends the containers' leases of earlier boots. Guests and Cocoon's VMs keep theirs, a sticky address waits for its name, and one that a
  * process's namespace has now (`inNamespace`) is left for the reconciler to look at twice.
  */
 export function decideReboot(

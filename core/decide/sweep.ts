@@ -2,11 +2,11 @@
 
 import type { Decision } from "./effects.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
-import type { Lease } from "#core/ledger/lease.ts";
+import { type GuestLease, type Lease, isOfGuest } from "#core/ledger/lease.ts";
 import { AFFINITY_LIMIT, SWEEP_LIMIT } from "#core/limits.ts";
 import { affinityKey, deleteLease, tombstoneKey } from "#core/ledger/record.ts";
 import { Draft } from "./decision-draft.ts";
-import type { DecisionTime } from "#core/time.ts";
+import { DAY, type DecisionTime } from "#core/time.ts";
 
 export interface Swept {
   /** Whether more may be due at once. */
@@ -19,11 +19,22 @@ export function decideSweep(ledger: Ledger, moment: DecisionTime): Decision<Swep
   for (const record of ended) {
     if (record.kind === "tombstone")
       draft.changes.push({ op: "delete", key: tombstoneKey(record.tombstone.key) });
-    if (record.kind === "lease") end(draft, record.lease, moment);
+    if (record.kind !== "lease") continue;
+    const { lease } = record;
+    if (isOfGuest(lease) && isKeptForVm(ledger, lease))
+      draft.put({ ...lease, until: moment.now + DAY });
+    else end(draft, lease, moment);
   }
   forgetOldest(ledger, draft);
   return draft.decision({ more: ended.length === SWEEP_LIMIT });
 }
+
+/** While Cocoon knows a VM, each of its interfaces keeps one address, renewed or not: the one that it got last. */
+const isKeptForVm = (ledger: Ledger, { cocoon, sequence }: GuestLease): boolean =>
+  cocoon !== undefined &&
+  !ledger
+    .heldByVm(cocoon.id)
+    .some((other) => other.cocoon?.nic === cocoon.nic && other.sequence > sequence);
 
 function end(draft: Draft, lease: Lease, moment: DecisionTime): void {
   if (lease.state === "leased") {

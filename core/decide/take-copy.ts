@@ -33,7 +33,11 @@ export function takeCopy(
   const known = new Set(present.flatMap(ownerKnownBy));
   const back: CopiedLease[] = [];
   const givenAway: CopiedLease[] = [];
+  const reserved = new Set(
+    present.flatMap((record) => (record.kind === "reservation" ? [record.reservation.ip] : [])),
+  );
   for (const record of copy) {
+    if (record.kind === "reservation" && reserved.has(record.reservation.ip)) continue;
     const key = recordKey(record);
     const there = records.get(key);
     if (record.kind !== "lease" || record.lease.state !== "leased") {

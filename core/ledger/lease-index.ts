@@ -20,6 +20,8 @@ export class LeaseIndex {
   readonly #containersOfMac = new LeaseGroups<Mac, ContainerLease>();
   readonly #guests = new LeaseGroups<Mac, GuestLease>();
   readonly #cooledGuests = new LeaseGroups<Mac>();
+  readonly #found = new LeaseGroups<Mac>();
+  readonly #vms = new LeaseGroups<string>();
   readonly #sticky = new LeaseGroups<string>();
   readonly #quarantined = new LeaseGroups<string>();
   readonly #cooling = new LeaseGroups<"cooling">();
@@ -71,6 +73,14 @@ export class LeaseIndex {
     return this.#guests.of(mac);
   }
 
+  foundWithMac(mac: Mac): readonly Lease[] {
+    return this.#found.of(mac);
+  }
+
+  ofVm(id: string): readonly Lease[] {
+    return this.#vms.of(id);
+  }
+
   cooledGuest(mac: Mac): readonly Lease[] {
     return this.#cooledGuests.of(mac);
   }
@@ -114,6 +124,7 @@ export class LeaseIndex {
     lease: Lease,
     act: <Key, One extends Lease>(group: LeaseGroups<Key, One>, key: Key, lease: One) => void,
   ): void {
+    if (lease.cocoon !== undefined) act(this.#vms, lease.cocoon.id, lease);
     if (isOfContainer(lease)) {
       act(this.#containers, lease.owner.containerId, lease);
       if (lease.mac !== undefined) act(this.#containersOfMac, lease.mac, lease);
@@ -124,6 +135,6 @@ export class LeaseIndex {
       act(this.#cooling, "cooling", lease);
       if (lease.owner?.kind === "guest") act(this.#cooledGuests, lease.owner.mac, lease);
       if (lease.sticky !== undefined) act(this.#sticky, lease.sticky, lease);
-    }
+    } else if (lease.mac !== undefined) act(this.#found, lease.mac, lease);
   }
 }

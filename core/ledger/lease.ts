@@ -48,6 +48,14 @@ export interface GuestDetails {
   readonly vmID?: string;
 }
 
+/** An interface of a VM that Cocoon's daemon has listed. */
+export interface CocoonVm {
+  readonly id: string;
+  readonly name: string;
+  /** 0 for the VM's first interface. */
+  readonly nic: number;
+}
+
 /** What every record of an address says. */
 interface Allocation {
   readonly ip: Ip;
@@ -58,6 +66,8 @@ interface Allocation {
   readonly mac?: Mac;
   /** The name under which a pod or guest asked to keep its address. */
   readonly sticky?: string;
+  /** Set while the address is leased to a VM that Cocoon knows. */
+  readonly cocoon?: CocoonVm;
 }
 /** Parts that only some leases have. The others have none of them, so that any lease can be asked for them. */
 interface Without {

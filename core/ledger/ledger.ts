@@ -24,6 +24,7 @@ import {
   leaseKey,
   recordKey,
 } from "./record.ts";
+import type { Reservations } from "./reservations.ts";
 import { Space, type TakenPrefixes } from "#core/space/space.ts";
 import type { Millis } from "#core/time.ts";
 
@@ -38,6 +39,7 @@ export class Ledger {
   readonly #space = new Space();
   readonly #expiry = new Expiry();
   readonly offers = new Offers((ip) => this.#settle(ip));
+  readonly reservations: Omit<Reservations, "add" | "remove"> = this.#notes.reservations;
   #sequence = 0;
 
   /** Applies the changes in order and answers with those that undo them. */
@@ -63,16 +65,14 @@ export class Ledger {
   fill(records: readonly LedgerRecord[]): void {
     const taken: Ip[] = [];
     for (const record of records) {
-      if (record.kind !== "lease") {
-        this.apply([{ op: "put", record }]);
-        continue;
-      }
+      if (record.kind !== "lease") continue;
       const { lease } = record;
       if (this.isFree(lease.ip)) taken.push(lease.ip);
       else this.#forget(leaseKey(lease.ip), "put");
       this.#rememberLease(lease);
     }
     this.#space.takeAll(taken);
+    for (const record of records) if (record.kind !== "lease") this.apply([{ op: "put", record }]);
   }
 
   /** The largest sequence number that any allocation of this node ever had. */
@@ -111,6 +111,16 @@ export class Ledger {
 
   heldByGuest(mac: Mac): readonly GuestLease[] {
     return this.#leases.ofGuest(mac);
+  }
+
+  /** Addresses that were found in use by this MAC. */
+  foundWithMac(mac: Mac): readonly Lease[] {
+    return this.#leases.foundWithMac(mac);
+  }
+
+  /** The leases of the Cocoon VM with this ID. */
+  heldByVm(id: string): readonly Lease[] {
+    return this.#leases.ofVm(id);
   }
 
   /** Cooling addresses that the guest held last. */
@@ -181,9 +191,13 @@ export class Ledger {
     return this.offers.get(ip);
   }
 
-  /** Free: neither a record nor an offer. */
+  /** Free: no lease record, offer or reservation. */
   isFree(ip: Ip): boolean {
-    return this.#leases.get(ip) === undefined && this.offers.get(ip) === undefined;
+    return (
+      this.#leases.get(ip) === undefined &&
+      this.offers.get(ip) === undefined &&
+      this.reservations.at(ip) === undefined
+    );
   }
 
   /** The earliest moment at which a lease or tombstone may end; some other change may have overtaken it. */
@@ -210,6 +224,7 @@ export class Ledger {
       return;
     }
     this.#notes.add(key, record);
+    if (record.kind === "reservation") this.#settle(record.reservation.ip);
     if (record.kind === "tombstone") this.#expiry.add(key, record.tombstone.until);
     if (record.kind === "meta" && record.meta.name === "sequence")
       this.#sequence = Math.max(this.#sequence, Number(record.meta.value));
@@ -229,10 +244,11 @@ export class Ledger {
       this.#leases.remove(record.lease);
       if (op === "delete") this.#settle(record.lease.ip);
     } else if (record !== undefined) this.#notes.remove(key, record);
+    if (record?.kind === "reservation") this.#settle(record.reservation.ip);
     return record;
   }
 
-  /** Invariant: an address is taken in the space exactly when it has a lease record or an offer. */
+  /** Invariant: an address is taken in the space exactly when it has a lease record, an offer or a reservation. */
   #settle(ip: Ip): void {
     if (this.isFree(ip)) this.#space.release(singlePrefix(ip));
     else this.#space.take(singlePrefix(ip));

@@ -3,6 +3,7 @@
 import type { Ip, Mac } from "#core/address/address.ts";
 import type { OwnerKey, Tombstone } from "./lease.ts";
 import type { Affinity, LedgerRecord, RecordKey } from "./record.ts";
+import { Reservations } from "./reservations.ts";
 
 /** A record that is no lease. */
 export type Note = Exclude<LedgerRecord, { readonly kind: "lease" }>;
@@ -15,6 +16,7 @@ export class Notes {
   readonly tombstones = new Map<OwnerKey, Tombstone>();
   /** Oldest first. */
   readonly affinities = new Map<Mac, Affinity>();
+  readonly reservations = new Reservations();
 
   /** Without the facts that the ledger keeps about itself. */
   get size(): number {
@@ -54,6 +56,9 @@ export class Notes {
       case "cursor":
         this.#cursors.set(note.cursor.name, note.cursor.ip);
         break;
+      case "reservation":
+        this.reservations.add(note.reservation);
+        break;
       case "meta":
         this.#meta.set(note.meta.name, note.meta.value);
         break;
@@ -73,6 +78,9 @@ export class Notes {
         break;
       case "cursor":
         this.#cursors.delete(note.cursor.name);
+        break;
+      case "reservation":
+        this.reservations.remove(note.reservation);
         break;
       case "meta":
         this.#meta.delete(note.meta.name);

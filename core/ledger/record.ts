@@ -2,6 +2,7 @@
 
 import type { Ip, Mac } from "#core/address/address.ts";
 import type { Lease, OwnerKey, Tombstone } from "./lease.ts";
+import { type Reservation, type ReservationHolder, holderKey } from "./reservations.ts";
 import type { Millis } from "#core/time.ts";
 
 /** The last address of a guest, kept while another may use it, so that it comes back when it is free. */
@@ -29,6 +30,7 @@ export type LedgerRecord =
   | { readonly kind: "tombstone"; readonly tombstone: Tombstone }
   | { readonly kind: "affinity"; readonly affinity: Affinity }
   | { readonly kind: "cursor"; readonly cursor: Cursor }
+  | { readonly kind: "reservation"; readonly reservation: Reservation }
   | { readonly kind: "meta"; readonly meta: Meta };
 
 declare const brand: unique symbol;
@@ -49,6 +51,8 @@ export function recordKey(record: LedgerRecord): RecordKey {
       return affinityKey(record.affinity.mac);
     case "cursor":
       return `cursor ${record.cursor.name}` as RecordKey;
+    case "reservation":
+      return reservationKey(record.reservation.holder);
     case "meta":
       return metaKey(record.meta.name);
     default:
@@ -64,6 +68,19 @@ export const tombstoneKey = (key: OwnerKey): RecordKey => `tombstone ${key}` as 
 export const metaKey = (name: Meta["name"]): RecordKey => `meta ${name}` as RecordKey;
 export const affinityKey = (mac: Mac): RecordKey => `affinity ${mac}` as RecordKey;
 
+/**
+ * A reservation is stored as a cursor of this name. Older releases treat an unknown kind of record as damage, but they keep
+ * a cursor that they do not use, in backups too. No network's name contains a colon.
+ */
+export const reservationName = (holder: ReservationHolder): string =>
+  `reserved:${holderKey(holder)}`;
+export const reservationKey = (holder: ReservationHolder): RecordKey =>
+  `cursor ${reservationName(holder)}` as RecordKey;
+
+export const putReservation = (reservation: Reservation): Change => ({
+  op: "put",
+  record: { kind: "reservation", reservation },
+});
 export const putLease = (lease: Lease): Change => ({ op: "put", record: { kind: "lease", lease } });
 export const deleteLease = (ip: Ip): Change => ({ op: "delete", key: leaseKey(ip) });
 

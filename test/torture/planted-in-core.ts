@@ -108,7 +108,7 @@ export const plantedInCore: readonly Planted[] = [
     bug: "DHCP binds what somebody else holds",
     edits: [
       edit(
-        "core/decide/guest.ts",
+        "core/decide/guest-address.ts",
         "return `the address is ${lease.state} for another owner`;",
         "return undefined;",
       ),

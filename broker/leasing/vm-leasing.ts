@@ -1,0 +1,169 @@
+// Leasing for VMs on bridge ports: finds the VM behind a request, and frees an address for it when the pool is full.
+
+import type { Mac } from "#core/address/address.ts";
+import type { Pool } from "#core/address/range.ts";
+import type { AttachRequest } from "#core/decide/attach.ts";
+import { preferred, reservedAddress } from "#core/decide/guest-address.ts";
+import { type BindRequest, addressOfGuest } from "#core/decide/guest.ts";
+import { reservationFor } from "#core/decide/reserve.ts";
+import {
+  type Adoption,
+  type ArpAnswer,
+  decideAdopt,
+  decideLearnMac,
+} from "#core/decide/vm-leases.ts";
+import { asError } from "#core/errors.ts";
+import type { CocoonVm, ContainerOwner } from "#core/ledger/lease.ts";
+import { type VmInterface, vmOfAttachment, vmOfTap } from "#core/ledger/vm.ts";
+import type { Closed } from "#core/ports.ts";
+import { EarlyReuse, type PortKnowledge } from "./early-reuse.ts";
+import type { OfferAnswer, OfferRequest, createGuests } from "./guest-leases.ts";
+import type { Leasing } from "./writer.ts";
+
+/** The other end of a veth. */
+export interface PortPeer {
+  /** The kernel's number for its namespace. */
+  readonly namespace: number;
+  readonly ifname?: string | undefined;
+  readonly mac?: Mac | undefined;
+}
+
+/** The bridge port on which a request arrived. */
+export interface ArrivalPort {
+  readonly name: string;
+  readonly peer?: PortPeer | undefined;
+}
+
+export interface PeerIdentity {
+  /** The interface got addresses by CNI. */
+  readonly container?: ContainerOwner | undefined;
+  readonly vm?: VmInterface | undefined;
+}
+
+/** What the host and Cocoon know about VMs. */
+export interface VmDirectory {
+  behind(peer: PortPeer): Promise<PeerIdentity>;
+  /** Cocoon's record, from memory. With `mac`, the MAC's lease is named later if Cocoon has not listed the VM yet. */
+  find(vm: VmInterface, mac?: Mac): CocoonVm | undefined;
+  /** Resolves when Cocoon lists the VM, or after a short limit. */
+  waitFor(vm: VmInterface): Promise<void>;
+}
+
+type Guests = ReturnType<typeof createGuests>;
+type Arrived<Request> = Request & { readonly port?: ArrivalPort | undefined };
+
+export interface VmLeasing extends Omit<Guests, "offer" | "bind"> {
+  /** Returns a promise only when it has to wait for a commit, a namespace or Cocoon. */
+  offer(request: Arrived<OfferRequest>): OfferAnswer | Promise<OfferAnswer>;
+  bind(request: Arrived<BindRequest>): ReturnType<Guests["bind"]>;
+  /** Leases the addresses that running VMs answered for, for so many seconds. */
+  adopt(answers: readonly ArpAnswer[], seconds: number): Promise<Adoption>;
+  vmOf(mac: Mac): CocoonVm | undefined;
+  /** Whether the MAC has a lease or a reservation. */
+  isKnown(mac: Mac): boolean;
+  isPresent(mac: Mac): boolean;
+  /** Adds Cocoon's record to the ADD of a VM. Undefined for a pod. */
+  identifyAttachment(request: AttachRequest): Promise<AttachRequest> | undefined;
+  canReuse(pool: Pool): boolean;
+  reuseOne(pool: Pool): Promise<boolean>;
+  usePorts(ports: PortKnowledge): void;
+  useDirectory(directory: VmDirectory): void;
+}
+
+export interface VmLeasingOptions {
+  readonly leasing: Leasing;
+  readonly pool: Pool;
+  readonly closed: Closed;
+  readonly guests: Guests;
+}
+
+export function createVmLeasing({ leasing, pool, closed, guests }: VmLeasingOptions): VmLeasing {
+  const { ledger } = leasing;
+  const reuse = new EarlyReuse(leasing);
+  let directory: VmDirectory | undefined;
+
+  /** A VM waits for Cocoon only when its name could decide its address. */
+  async function lookUp(
+    vm: VmInterface,
+    hasAddress: boolean,
+    mac?: Mac,
+  ): Promise<CocoonVm | undefined> {
+    if (!hasAddress && vm.nic === 0 && ledger.reservations.count("vm") > 0)
+      await directory?.waitFor(vm);
+    return directory?.find(vm, mac);
+  }
+
+  /** Undefined when the port says nothing about the MAC. Behind a veth, only the peer's MAC is the VM's own. */
+  function identify({
+    mac,
+    port,
+  }: Arrived<OfferRequest>): Promise<CocoonVm | undefined> | undefined {
+    if (port === undefined || directory === undefined) return undefined;
+    const { peer } = port;
+    if (peer !== undefined)
+      return (peer.mac ?? mac) === mac
+        ? directory.behind(peer).then((identity) => learn(mac, identity))
+        : undefined;
+    const vm = vmOfTap(port.name);
+    return vm && learn(mac, { vm });
+  }
+
+  async function learn(mac: Mac, { container, vm }: PeerIdentity): Promise<CocoonVm | undefined> {
+    if (container !== undefined && addressOfGuest(ledger, pool, mac) === undefined)
+      await leasing.submit("REQUEST", (state) => decideLearnMac(state, container, mac));
+    return vm && lookUp(vm, isKnown(mac), mac);
+  }
+
+  const isKnown = (mac: Mac): boolean =>
+    addressOfGuest(ledger, pool, mac) !== undefined ||
+    ledger.foundWithMac(mac).length > 0 ||
+    reservationFor(ledger, { owner: { kind: "guest", mac }, mac }) !== undefined;
+
+  /** Ends a lease whose address the guest needs. Undefined when it needs none. */
+  function makeRoom({ mac, cocoon, additional }: OfferRequest): Promise<boolean> | undefined {
+    if (closed(mac) !== undefined) return undefined;
+    const freeing = reuse.freeReserved({ owner: { kind: "guest", mac }, mac, cocoon });
+    if (freeing !== undefined || additional === true) return freeing;
+    ledger.offers.lapse(leasing.moment().now);
+    if (reuse.candidate(pool) === undefined) return undefined;
+    const own =
+      addressOfGuest(ledger, pool, mac) ??
+      reservedAddress(ledger, pool, mac, cocoon) ??
+      preferred(ledger, pool, mac, undefined);
+    return own === undefined ? reuse.reuseOne(pool) : undefined;
+  }
+
+  /** Another request may take the freed address first. Each round ends a lease, so the rounds are finite. */
+  const offer = (request: OfferRequest): OfferAnswer | Promise<OfferAnswer> =>
+    makeRoom(request)?.then((freed) => (freed ? offer(request) : guests.offer(request))) ??
+    guests.offer(request);
+
+  return {
+    ...guests,
+    offer: (request) =>
+      identify(request)?.then((cocoon) => offer({ ...request, cocoon })) ?? offer(request),
+    bind: (request) =>
+      identify(request)?.then(
+        (cocoon) => guests.bind({ ...request, cocoon }),
+        (thrown: unknown) => ({ kind: "silent", reason: asError(thrown).message }) as const,
+      ) ?? guests.bind(request),
+    adopt: (answers, seconds) =>
+      leasing.submit("REQUEST", (state, moment) =>
+        decideAdopt(state, pool, answers, seconds, moment),
+      ),
+    vmOf: (mac) => (ledger.containersOfMac(mac)[0] ?? ledger.heldByGuest(mac)[0])?.cocoon,
+    isKnown,
+    isPresent: (mac) => reuse.ports.isPresent(mac),
+    identifyAttachment(request) {
+      const vm = vmOfAttachment(request.owner, request.attachment);
+      if (vm === undefined) return undefined;
+      return lookUp(vm, request.requested.length > 0).then((cocoon) =>
+        cocoon === undefined ? request : { ...request, cocoon },
+      );
+    },
+    canReuse: (asked) => reuse.candidate(asked) !== undefined,
+    reuseOne: (asked) => reuse.reuseOne(asked),
+    usePorts: (ports) => void (reuse.ports = ports),
+    useDirectory: (given) => void (directory = given),
+  };
+}

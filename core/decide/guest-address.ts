@@ -1,0 +1,78 @@
+// Which addresses a DHCP client may have, and which of them it should get first.
+
+import { type Family, type Ip, type Mac, ipFamily } from "#core/address/address.ts";
+import type { Pool } from "#core/address/range.ts";
+import type { CocoonVm, Lease } from "#core/ledger/lease.ts";
+import type { Ledger } from "#core/ledger/ledger.ts";
+import { isOfPool } from "#core/space/pool.ts";
+import { hasSpare } from "./capacity.ts";
+import { reservationFor } from "./reserve.ts";
+
+/** The CNI lease with this MAC in this pool. Leases on another bridge do not count. */
+export const containerOf = (
+  ledger: Ledger,
+  pool: Pool,
+  mac: Mac,
+  family: Family,
+): Lease | undefined =>
+  ledger.containersOfMac(mac).find(({ ip }) => ipFamily(ip) === family && isOfPool(pool, ip));
+
+/** The guest's reserved address, if the guest can have it now. Otherwise it gets an ordinary address rather than none. */
+export function reservedAddress(
+  ledger: Ledger,
+  pool: Pool,
+  mac: Mac,
+  cocoon: CocoonVm | undefined,
+): Ip | undefined {
+  const ip = reservationFor(ledger, { owner: { kind: "guest", mac }, mac, cocoon })?.ip;
+  if (ip === undefined || containerOf(ledger, pool, mac, 4) !== undefined) return undefined;
+  return obstacleTo(ledger, pool, mac, ip, true) === undefined ? ip : undefined;
+}
+
+/** The first that the guest may have: its open offer, an address it was found with, its last address, the requested one. */
+export function preferred(
+  ledger: Ledger,
+  pool: Pool,
+  mac: Mac,
+  requested: Ip | undefined,
+): Ip | undefined {
+  const known = [
+    ledger.offers.of(mac),
+    ...ledger.foundWithMac(mac),
+    ...ledger.cooledByGuest(mac),
+    ledger.affinity(mac),
+  ];
+  return [...known.map((record) => record?.ip), requested].find(
+    (ip) =>
+      ip !== undefined && ipFamily(ip) === 4 && obstacleTo(ledger, pool, mac, ip) === undefined,
+  );
+}
+
+/** Why the MAC may not have the address; undefined when it may. The guest reads this text, so it names no other holder. */
+export function obstacleTo(
+  ledger: Ledger,
+  pool: Pool,
+  mac: Mac,
+  ip: Ip,
+  isReservedForIt = false,
+): string | undefined {
+  if (!isOfPool(pool, ip)) return "the address is not in the pool";
+  const offer = ledger.offer(ip);
+  if (offer !== undefined && offer.mac !== mac) return "the address is offered to another guest";
+  const lease = ledger.lease(ip);
+  if (!isReservedForIt && lease?.state !== "leased" && ledger.reservations.at(ip) !== undefined)
+    return "the address is reserved for another guest";
+  if (lease === undefined) return undefined;
+  // An offer ends only the cooling: a failed commit may have brought the holder back.
+  if ((isReservedForIt || offer !== undefined) && lease.state === "cooling") return undefined;
+  if (lease.owner?.kind === "guest" && lease.owner.mac === mac && lease.state !== "quarantined")
+    return undefined;
+  if (lease.owner?.kind === "found" && lease.mac === mac) return undefined;
+  return `the address is ${lease.state} for another owner`;
+}
+
+/** Whether taking the address would leave less than a tenth of the pool available. */
+export const isOfLastTenth = (ledger: Ledger, pool: Pool, ip: Ip): boolean =>
+  ledger.lease(ip)?.state !== "leased" &&
+  (ledger.offer(ip) ?? ledger.reservations.at(ip)) === undefined &&
+  !hasSpare(ledger, pool);

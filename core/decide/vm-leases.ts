@@ -1,0 +1,108 @@
+// What facts from the host change in VMs' leases: a deleted VM, a reused lease, a learned MAC, answers to ARP.
+
+import type { Ip, Mac } from "#core/address/address.ts";
+import type { Pool } from "#core/address/range.ts";
+import type { ReleaseReason } from "#core/events.ts";
+import { type ContainerOwner, type GuestLease, type Lease } from "#core/ledger/lease.ts";
+import type { Ledger } from "#core/ledger/ledger.ts";
+import { isCocoonVm } from "#core/ledger/vm.ts";
+import { isOfPool } from "#core/space/pool.ts";
+import { type DecisionTime, SECOND } from "#core/time.ts";
+import { Draft } from "./decision-draft.ts";
+import type { Released } from "./detach.ts";
+import type { Decision } from "./effects.ts";
+import { addressOfGuest } from "./guest.ts";
+
+/** Ends the MAC's DHCP leases. A CNI lease ends by DEL, and a reservation stays. */
+export function decideReleaseMac(
+  ledger: Ledger,
+  mac: Mac,
+  { now }: DecisionTime,
+  reason: ReleaseReason,
+): Decision<Released> {
+  const draft = new Draft(ledger);
+  const leases = ledger.heldByGuest(mac);
+  for (const lease of leases) draft.release(lease, now, reason);
+  return draft.decision({ released: leases.map(({ ip }) => ip) });
+}
+
+/** Whether a lease may end early once its port is gone, so that another VM gets the address. */
+export const isReusable = (ledger: Ledger, { ip, cocoon }: GuestLease): boolean =>
+  cocoon === undefined && ledger.reservations.at(ip) === undefined;
+
+/**
+ * Records the MAC of an interface that got its addresses by CNI, so that DHCP gives it the same address. A pod can set any
+ * MAC, so a MAC that belongs to another holder is not recorded.
+ */
+export function decideLearnMac(ledger: Ledger, owner: ContainerOwner, mac: Mac): Decision<void> {
+  const draft = new Draft(ledger);
+  const isTaken = ledger.heldByGuest(mac).length + ledger.containersOfMac(mac).length > 0;
+  const isReserved = ledger.reservations.of({ kind: "mac", name: mac }) !== undefined;
+  for (const lease of ledger.heldByContainer(owner)) {
+    if (isTaken || (isReserved && !isCocoonVm(lease))) continue;
+    draft.put({ ...lease, mac });
+    if (lease.routed) draft.route(lease.ip, mac);
+  }
+  return draft.decision(undefined);
+}
+
+export interface ArpAnswer {
+  readonly ip: Ip;
+  readonly mac: Mac;
+}
+export interface Adoption {
+  readonly adopted: readonly ArpAnswer[];
+  /** Addresses that two MACs claim. A lease stays with its holder; the other addresses are quarantined. */
+  readonly contested: readonly Ip[];
+}
+
+/**
+ * Leases to running VMs the addresses that they got from the previous DHCP server. A MAC has one DHCP lease, so its further
+ * addresses are recorded as found.
+ */
+export function decideAdopt(
+  ledger: Ledger,
+  pool: Pool,
+  answers: readonly ArpAnswer[],
+  seconds: number,
+  { now }: DecisionTime,
+): Decision<Adoption> {
+  const draft = new Draft(ledger);
+  const adopted: ArpAnswer[] = [];
+  const contested: Ip[] = [];
+  const leased = new Set<Mac>();
+  const until = now + seconds * SECOND;
+  for (const [ip, [first, ...others]] of Map.groupBy(answers, (answer) => answer.ip)) {
+    if (first === undefined || !isOfPool(pool, ip)) continue;
+    const { mac } = first;
+    const lease = ledger.lease(ip);
+    const isContested = others.some((other) => other.mac !== mac);
+    if (!isUnclaimed(lease)) {
+      if (isContested || (lease?.mac ?? mac) !== mac) contested.push(ip);
+      continue;
+    }
+    const record = { ip, pool: pool.name, sequence: draft.nextSequence(), since: now };
+    if (isContested) {
+      draft.put({ ...record, state: "quarantined", until, routed: false });
+      if (lease?.routed === true) draft.routes.push({ op: "delete", ip });
+      draft.events.push({ event: "lease.quarantined", ip, reason: "conflict" });
+      contested.push(ip);
+      continue;
+    }
+    const held = { ...record, state: "leased", mac, routed: pool.routed } as const;
+    if (leased.has(mac) || addressOfGuest(ledger, pool, mac) !== undefined)
+      draft.put({ ...held, owner: { kind: "found", evidence: "ARP" } });
+    else draft.put({ ...held, owner: { kind: "guest", mac }, until });
+    leased.add(mac);
+    if (pool.routed) draft.route(ip, mac);
+    draft.events.push({ event: "lease.found", ip, evidence: "ARP" });
+    adopted.push(first);
+  }
+  return draft.decision({ adopted, contested });
+}
+
+/** An address that was only found in use has no known holder yet. */
+const isUnclaimed = (lease: Lease | undefined): boolean =>
+  lease === undefined ||
+  lease.state === "cooling" ||
+  (lease.state === "leased" && lease.owner.kind === "found");

@@ -1,0 +1,61 @@
+// Reservations: addresses that only one MAC or one VM name may lease. A reservation outlives the leases of its address.
+
+import type { Ip, Mac } from "#core/address/address.ts";
+
+export type ReservationHolder =
+  | { readonly kind: "mac"; readonly name: Mac }
+  | { readonly kind: "vm"; readonly name: string };
+
+export interface Reservation {
+  readonly ip: Ip;
+  readonly holder: ReservationHolder;
+  /** The interface that leased the address last. It identifies the VM while the VM's name cannot be looked up. */
+  readonly lastUser?: string;
+}
+
+export const holderKey = ({ kind, name }: ReservationHolder): string => `${kind} ${name}`;
+
+/** For messages and tables: `MAC 52:54:00:00:00:01` or `VM db-1`. */
+export const describeHolder = ({ kind, name }: ReservationHolder): string =>
+  `${kind.toUpperCase()} ${name}`;
+
+/** The ledger's index of reservations. Decisions ensure one per address and one per holder. */
+export class Reservations {
+  readonly #byIp = new Map<Ip, Reservation>();
+  readonly #byHolder = { mac: new Map<string, Reservation>(), vm: new Map<string, Reservation>() };
+  readonly #byLastUser = new Map<string, Reservation>();
+
+  count(kind: ReservationHolder["kind"]): number {
+    return this.#byHolder[kind].size;
+  }
+
+  all(): IterableIterator<Reservation> {
+    return this.#byIp.values();
+  }
+
+  at(ip: Ip): Reservation | undefined {
+    return this.#byIp.get(ip);
+  }
+
+  of({ kind, name }: ReservationHolder): Reservation | undefined {
+    return this.#byHolder[kind].get(name);
+  }
+
+  lastUsedBy(user: string): Reservation | undefined {
+    return this.#byLastUser.get(user);
+  }
+
+  add(reservation: Reservation): void {
+    const { ip, holder, lastUser } = reservation;
+    this.#byIp.set(ip, reservation);
+    this.#byHolder[holder.kind].set(holder.name, reservation);
+    if (lastUser !== undefined) this.#byLastUser.set(lastUser, reservation);
+  }
+
+  remove(reservation: Reservation): void {
+    const { ip, holder, lastUser = "" } = reservation;
+    this.#byHolder[holder.kind].delete(holder.name);
+    if (this.#byIp.get(ip) === reservation) this.#byIp.delete(ip);
+    if (this.#byLastUser.get(lastUser) === reservation) this.#byLastUser.delete(lastUser);
+  }
+}
