@@ -11,6 +11,7 @@ import { createCommitWatch } from "#broker/leasing/commit-watch.ts";
 import { createContainers } from "#broker/leasing/container-leases.ts";
 import { type Effects, createEffects } from "#broker/leasing/effect-handlers.ts";
 import { createGuests } from "#broker/leasing/guest-leases.ts";
+import { type VmLeasing, createVmLeasing } from "#broker/leasing/vm-leasing.ts";
 import { Leasing } from "#broker/leasing/writer.ts";
 import { type Mirroring, createMirroring } from "#broker/leasing/mirror-keeper.ts";
 import { type Spooler, type SpoolFolder, createSpooler } from "#broker/leasing/spool-drain.ts";
@@ -50,6 +51,7 @@ export interface Services {
   readonly spooler: Spooler;
   readonly cni: Cni;
   readonly guests: ReturnType<typeof createGuests>;
+  readonly vms: VmLeasing;
   /** Files in the spool when it was last looked at. */
   readonly spoolDepth: () => number;
   readonly commits: Task;
@@ -106,8 +108,11 @@ export function createServices(options: ServicesOptions): Services {
   });
   const commits = createCommitWatch({ leasing, health, log: telemetry.log });
   const mirroring = createMirroring({ leasing, effects, mirror, trouble });
+  const guests = createGuests({ leasing, pool, closed, emit });
+  const vms = createVmLeasing({ leasing, pool, closed, guests });
   const containers = createContainers({
     leasing,
+    vms,
     closed,
     routeStands: (ip) => routes.stands(ip),
   });
@@ -127,7 +132,6 @@ export function createServices(options: ServicesOptions): Services {
     trouble,
     signal: options.signal,
   });
-  const guests = createGuests({ leasing, pool, closed, emit });
   const spoolDepth = () => waiting;
   const onDisagreement = (action: () => void) => {
     disagreement = action;
@@ -144,6 +148,7 @@ export function createServices(options: ServicesOptions): Services {
     commits,
     cni,
     guests,
+    vms,
     spoolDepth,
     trouble,
   };

@@ -78,13 +78,28 @@ export type BusinessEvent =
       /** That owner in words. */
       readonly last: string;
     }
-  | { readonly event: "pool.exhausted"; readonly pool: string }
+  | {
+      readonly event: "pool.exhausted";
+      readonly pool: string;
+      readonly mac?: Mac;
+      readonly name?: string;
+    }
+  | {
+      readonly event: "reservation.added" | "reservation.removed";
+      readonly ip: Ip;
+      readonly holder: string;
+    }
   | {
       readonly event: "attachment.refused";
       readonly reason: "stale-call";
       readonly containerId: string;
     }
-  | { readonly event: "dhcp.refused"; readonly mac: Mac; readonly reason: string }
+  | {
+      readonly event: "dhcp.refused";
+      readonly mac: Mac;
+      readonly reason: string;
+      readonly name?: string;
+    }
   /** A bridge port asked for more addresses than one port may hold. */
   | {
       readonly event: "dhcp.limited";
@@ -131,5 +146,7 @@ export type ReleaseReason =
   | "decline"
   | "gone"
   | "forgotten"
+  | "reused"
+  | "vm-deleted"
   | "route-failed"
   | "replaced";

@@ -24,6 +24,8 @@ const MEANINGS: Readonly<Record<string, string>> = {
   "cooling.shortened": "A cooling address was reused because no other was free.",
   "cooling.requested": "A container asked for a cooling address and got it.",
   "pool.exhausted": "A request was refused because the pool is full.",
+  "reservation.added": "An address was reserved for a MAC or a VM name.",
+  "reservation.removed": "A reservation was removed.",
   "pool.grown": "The pool gained addresses.",
   "pool.shrunk": "The pool released unused addresses.",
   "attachment.refused": "An ADD arrived after its container's DEL.",

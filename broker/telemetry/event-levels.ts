@@ -24,6 +24,8 @@ export const LEVELS: Readonly<Record<BusinessEvent["event"], LogLevel>> = {
   "cooling.shortened": "warn",
   "cooling.requested": "info",
   "pool.exhausted": "warn",
+  "reservation.added": "info",
+  "reservation.removed": "info",
   "pool.grown": "info",
   "pool.shrunk": "info",
   "attachment.refused": "warn",

@@ -91,6 +91,10 @@ function messageOf(event: BusinessEvent): string {
       return `${event.ip} ${event.renewed ? "renewed by" : "given to"} ${describeOwner(event.owner)}`;
     case "lease.released":
       return `${event.ip} released by ${describeOwner(event.owner)} (${event.reason})`;
+    case "reservation.added":
+      return `${event.ip} reserved for ${event.holder}`;
+    case "reservation.removed":
+      return `${event.ip} is no longer reserved for ${event.holder}`;
     case "lease.freed":
       return `${event.ip} is free again`;
     case "lease.quarantined":
