@@ -1,5 +1,7 @@
 // IP and MAC addresses as canonical text: parse once at an edge, compare and index as strings inside.
 
+import { Address6, AddressError } from "ip-address";
+
 declare const brand: unique symbol;
 
 /** Canonical text of an IPv4 (RFC 791 dotted quad) or IPv6 (RFC 5952) address. */
@@ -42,9 +44,7 @@ export function ipToNumber(address: Ip): bigint {
 /** Inverse of {@link ipToNumber}; `value` is taken modulo the family's width. */
 export function ipFromNumber(family: Family, value: bigint): Ip {
   if (family === 4) return ipv4FromUint(Number(BigInt.asUintN(32, value)));
-  const groups: number[] = [];
-  for (let shift = 112n; shift >= 0n; shift -= 16n) groups.push(Number((value >> shift) & 0xffffn));
-  return formatIpv6(groups);
+  return Address6.fromBigInt(BigInt.asUintN(128, value)).correctForm() as Ip;
 }
 
 /** The IPv4 address as a number from 0 to 2^32 - 1. */
@@ -131,45 +131,13 @@ function parseIpv4(text: string): number | undefined {
 /** A dot's distance from the digit 0. */
 const DOT = -2;
 
+/** The library also reads zones and prefix lengths, which are not part of an address here. */
 function parseIpv6(text: string): bigint | undefined {
-  const halves = text.split("::");
-  if (halves.length > 2) return undefined;
-  const head = parseGroups(halves[0] ?? "", halves.length === 1);
-  const tail = halves.length === 2 ? parseGroups(halves[1] ?? "", true) : [];
-  if (head === undefined || tail === undefined) return undefined;
-  const missing = 8 - head.length - tail.length;
-  if (halves.length === 2 ? missing < 1 : missing !== 0) return undefined;
-  const groups = [...head, ...Array.from({ length: missing }, () => 0), ...tail];
-  return groups.reduce((value, group) => (value << 16n) | BigInt(group), 0n);
-}
-
-/** Groups of one half; the last group of the whole address may be an embedded IPv4 address (RFC 4291 2.2). */
-function parseGroups(half: string, last: boolean): number[] | undefined {
-  if (half === "") return [];
-  const parts = half.split(":");
-  const groups: number[] = [];
-  for (const [index, part] of parts.entries()) {
-    if (part.includes(".")) {
-      const embedded = last && index === parts.length - 1 ? parseIpv4(part) : undefined;
-      if (embedded === undefined) return undefined;
-      groups.push(embedded >>> 16, embedded & 0xffff);
-    } else {
-      if (!/^[0-9a-f]{1,4}$/i.test(part)) return undefined;
-      groups.push(Number.parseInt(part, 16));
-    }
+  if (!/^[0-9a-f:.]{2,45}$/i.test(text)) return undefined;
+  try {
+    return new Address6(text).bigInt();
+  } catch (thrown) {
+    if (thrown instanceof AddressError) return undefined;
+    throw thrown;
   }
-  return groups;
-}
-
-/** RFC 5952: lower case, no leading zeros, the longest run of two or more zero groups as `::`. */
-function formatIpv6(groups: readonly number[]): Ip {
-  let best = { start: -1, length: 1 };
-  for (let start = 0; start < 8; start++) {
-    let length = 0;
-    while (start + length < 8 && groups[start + length] === 0) length++;
-    if (length > best.length) best = { start, length };
-  }
-  const hex = (part: readonly number[]) => part.map((group) => group.toString(16)).join(":");
-  if (best.start < 0) return hex(groups) as Ip;
-  return `${hex(groups.slice(0, best.start))}::${hex(groups.slice(best.start + best.length))}` as Ip;
 }

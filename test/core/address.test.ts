@@ -1,7 +1,7 @@
 // Addresses as canonical text: what is read, what is refused, and that text and number agree.
 
 import { fc } from "#test/kit/property.ts";
-import { Address4, Address6 } from "ip-address";
+import { Address4 } from "ip-address";
 import { describe, expect, it } from "vitest";
 import {
   familyBits,
@@ -62,6 +62,8 @@ describe("parseIp", () => {
     "::10.0.0.1:1",
     "::1.2.3",
     "1:",
+    "::1/64",
+    "::1.2.3.04",
   ])("refuses %j", (text) => {
     expect(parseIp(text)).toBeUndefined();
     expect(isIp(text)).toBe(false);
@@ -94,15 +96,14 @@ describe("numbers", () => {
   });
 
   it("IPv6 agrees with an independent reader", () => {
+    expect(ipToNumber(ip("2001:db8::1:2"))).toBe(0x2001_0db8_0000_0000_0000_0000_0001_0002n);
     const zeros = fc
       .array(fc.constantFrom("0", "0", "1", "ab", "ffff"), { minLength: 8, maxLength: 8 })
       .map((groups) => groups.join(":"));
     fc.assert(
       fc.property(fc.oneof(fc.ipV6(), zeros), (text) => {
-        const peer = new Address6(text);
-        expect(ipToNumber(ip(text))).toBe(peer.bigInt());
-        expect(ip(text)).toBe(new Address6(peer.canonicalForm()).correctForm());
-        expect(ipFromNumber(6, peer.bigInt())).toBe(ip(text));
+        expect(`[${ip(text)}]`).toBe(new URL(`http://[${text}]`).hostname);
+        expect(ipFromNumber(6, ipToNumber(ip(text)))).toBe(ip(text));
         expect(ipFamily(ip(text))).toBe(6);
       }),
     );
