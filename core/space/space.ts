@@ -3,7 +3,7 @@
 import { type Family, type Ip, ipFamily, ipv4ToUint } from "#core/address/address.ts";
 import { type Prefix, formatPrefix, singlePrefix } from "#core/address/prefix.ts";
 import { BrokerError } from "#core/errors.ts";
-import { AddressBitmap } from "./address-bitmap.ts";
+import { FreeBlocks } from "./free-blocks.ts";
 import { cover } from "./cover.ts";
 
 /**
@@ -11,29 +11,29 @@ import { cover } from "./cover.ts";
  * that is cut out of a pool and divided further gets a space of its own: in its parent's it is taken as a whole.
  */
 export class Space {
-  readonly #bitmaps: Readonly<Record<Family, AddressBitmap>> = {
-    4: new AddressBitmap(4),
-    6: new AddressBitmap(6),
+  readonly #free: Readonly<Record<Family, FreeBlocks>> = {
+    4: new FreeBlocks(4),
+    6: new FreeBlocks(6),
   };
 
   /** False, and nothing changed, when any address of the prefix is taken. */
   take({ family, base, length }: Prefix): boolean {
-    return this.#bitmaps[family].take(base, length);
+    return this.#free[family].take(base, length);
   }
 
   /** False, and nothing changed, when any address of the prefix is free. */
   release({ family, base, length }: Prefix): boolean {
-    return this.#bitmaps[family].release(base, length);
+    return this.#free[family].release(base, length);
   }
 
   /** The base of the first free prefix of this length at or behind `from`; undefined when there is none. */
   nextFree(family: Family, from: bigint, length: number): bigint | undefined {
-    return this.#bitmaps[family].nextFree(from, length);
+    return this.#free[family].nextFree(from, length);
   }
 
   /** How many addresses from `first` to `last` (inclusive) are taken. */
   countTaken(family: Family, first: bigint, last: bigint): bigint {
-    return this.#bitmaps[family].countTaken(first, last);
+    return this.#free[family].countTaken(first, last);
   }
 
   /** Takes addresses that are all different and none of them taken; neighbours of IPv4 together. */

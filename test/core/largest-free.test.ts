@@ -1,14 +1,14 @@
-// The first free prefix of every size after every taking and giving back: what the tree remembers of them must not grow old.
+// The first free prefix of every size after every taking and giving back.
 
 import { expect, test } from "vitest";
 import { fc } from "#test/kit/property.ts";
 import { ip, ipToNumber } from "#core/address/address.ts";
-import { AddressBitmap } from "#core/space/address-bitmap.ts";
+import { FreeBlocks } from "#core/space/free-blocks.ts";
 import type { Prefix } from "#core/address/prefix.ts";
 
-/** Three levels of the tree lie within the window, and few addresses of it are used, so that many are taken and given back. */
+/** Few addresses of the window are used, so that many are taken and given back. */
 const WINDOW_BITS = 15;
-/** Where one level ends and the next begins, which are nodes of their own. */
+/** Binary logarithms of the parts of the window that are compared. */
 const LEVELS = [5, 10, WINDOW_BITS];
 const window: Prefix = {
   family: 4,
@@ -25,11 +25,11 @@ function firstFree(taken: ReadonlySet<number>, bits: number, within: number): nu
   return undefined;
 }
 
-function expectSame(bitmap: AddressBitmap, taken: ReadonlySet<number>, within: number): void {
+function expectSame(blocks: FreeBlocks, taken: ReadonlySet<number>, within: number): void {
   const sizes = Array.from({ length: within + 1 }, (_, bits) => bits);
   const wanted = sizes.map((bits) => firstFree(taken, bits, within));
   const found = sizes.map((bits) => {
-    const offset = Number((bitmap.nextFree(window.base, 32 - bits) ?? 0n) - window.base);
+    const offset = Number((blocks.nextFree(window.base, 32 - bits) ?? 0n) - window.base);
     return offset < 2 ** within ? offset : undefined;
   });
   expect(found).toEqual(wanted);
@@ -38,16 +38,16 @@ function expectSame(bitmap: AddressBitmap, taken: ReadonlySet<number>, within: n
 test("the first free block of every size is found, whatever was taken and given back before", () => {
   fc.assert(
     fc.property(fc.array(fc.constantFrom(...PLACES), { maxLength: 60, size: "max" }), (steps) => {
-      const bitmap = new AddressBitmap(4);
+      const blocks = new FreeBlocks(4);
       const taken = new Set<number>();
       for (const place of steps) {
         const address = window.base + BigInt(place);
-        if (taken.delete(place)) bitmap.release(address, 32);
+        if (taken.delete(place)) blocks.release(address, 32);
         else {
           taken.add(place);
-          bitmap.take(address, 32);
+          blocks.take(address, 32);
         }
-        for (const within of LEVELS) expectSame(bitmap, taken, within);
+        for (const within of LEVELS) expectSame(blocks, taken, within);
       }
     }),
   );
@@ -56,21 +56,21 @@ test("the first free block of every size is found, whatever was taken and given 
 test("the same in a window that is full but for what is given back", () => {
   fc.assert(
     fc.property(fc.array(fc.constantFrom(...PLACES), { maxLength: 30, size: "max" }), (steps) => {
-      const bitmap = new AddressBitmap(4);
+      const blocks = new FreeBlocks(4);
       const free = new Set<number>();
-      bitmap.take(window.base, window.length);
+      blocks.take(window.base, window.length);
       for (const place of steps) {
         const address = window.base + BigInt(place);
-        if (free.delete(place)) bitmap.take(address, 32);
+        if (free.delete(place)) blocks.take(address, 32);
         else {
           free.add(place);
-          bitmap.release(address, 32);
+          blocks.release(address, 32);
         }
         const smallest = [...free].toSorted((one, other) => one - other)[0];
         const pair = [...free]
           .toSorted((one, other) => one - other)
           .find((one) => one % 2 === 0 && free.has(one + 1));
-        const next = [32, 31].map((length) => bitmap.nextFree(window.base, length) ?? 0n);
+        const next = [32, 31].map((length) => blocks.nextFree(window.base, length) ?? 0n);
         expect(next.map((base) => Number(base - window.base))).toEqual([
           smallest ?? 2 ** WINDOW_BITS,
           pair ?? 2 ** WINDOW_BITS,

@@ -1,9 +1,9 @@
-// The bitmap of taken addresses against a deliberately dumb model: a set of numbers, searched one by one.
+// The free lists against a deliberately dumb model: a set of numbers, searched one by one.
 
 import { describe, expect, it } from "vitest";
 import { fc } from "#test/kit/property.ts";
 import { type Family, familyBits, ip, ipToNumber } from "#core/address/address.ts";
-import { AddressBitmap } from "#core/space/address-bitmap.ts";
+import { FreeBlocks } from "#core/space/free-blocks.ts";
 import { type Prefix, parsePrefix, prefixLast } from "#core/address/prefix.ts";
 
 /** A window of a family's space in which the model can afford to look at every address. */
@@ -96,15 +96,15 @@ function freeBlocks(taken: Set<bigint>, within: Prefix, length: number): bigint[
   );
 }
 
-function onBitmap(bitmap: AddressBitmap, step: Step): unknown {
-  if (step.op === "search") return bitmap.nextFree(step.from, step.length);
-  return bitmap[step.op](step.block.base, step.block.length);
+function onBlocks(blocks: FreeBlocks, step: Step): unknown {
+  if (step.op === "search") return blocks.nextFree(step.from, step.length);
+  return blocks[step.op](step.block.base, step.block.length);
 }
 
-const isTaken = (bitmap: AddressBitmap, value: bigint): boolean =>
-  bitmap.countTaken(value, value) === 1n;
+const isTaken = (blocks: FreeBlocks, value: bigint): boolean =>
+  blocks.countTaken(value, value) === 1n;
 
-describe.each(Object.entries(windows))("The bitmap, %s", (_name, window) => {
+describe.each(Object.entries(windows))("The free lists, %s", (_name, window) => {
   const whole: Prefix = {
     family: window.family,
     base: window.base,
@@ -114,22 +114,22 @@ describe.each(Object.entries(windows))("The bitmap, %s", (_name, window) => {
   it("answers every step as the model does and holds the same addresses afterwards", () => {
     fc.assert(
       fc.property(steps(window), (program) => {
-        const bitmap = new AddressBitmap(window.family);
+        const blocks = new FreeBlocks(window.family);
         const taken = new Set<bigint>();
         for (const step of program)
-          expect(onBitmap(bitmap, step)).toEqual(onModel(taken, whole, step));
+          expect(onBlocks(blocks, step)).toEqual(onModel(taken, whole, step));
 
-        expect(members(whole).filter((value) => isTaken(bitmap, value))).toEqual(
+        expect(members(whole).filter((value) => isTaken(blocks, value))).toEqual(
           [...taken].toSorted((one, other) => (one < other ? -1 : 1)),
         );
         const last = prefixLast(whole);
         const middle = window.base + BigInt((2 ** window.bits / 3) | 0);
         const count = (from: bigint, to: bigint) =>
           BigInt(addressesOf(from, to).filter((value) => taken.has(value)).length);
-        expect(bitmap.countTaken(window.base, last)).toBe(count(window.base, last));
-        expect(bitmap.countTaken(window.base, middle)).toBe(count(window.base, middle));
-        expect(bitmap.countTaken(middle, last)).toBe(count(middle, last));
-        expect(bitmap.countTaken(0n, (1n << BigInt(familyBits(window.family))) - 1n)).toBe(
+        expect(blocks.countTaken(window.base, last)).toBe(count(window.base, last));
+        expect(blocks.countTaken(window.base, middle)).toBe(count(window.base, middle));
+        expect(blocks.countTaken(middle, last)).toBe(count(middle, last));
+        expect(blocks.countTaken(0n, (1n << BigInt(familyBits(window.family))) - 1n)).toBe(
           BigInt(taken.size),
         );
       }),
@@ -150,40 +150,40 @@ describe("a prefix of every length", () => {
     const pattern = end - 1n - (1n << (bits / 2n));
     const base = (pattern / size) * size;
     const last = base + size - 1n;
-    const bitmap = new AddressBitmap(family);
+    const blocks = new FreeBlocks(family);
 
-    expect(bitmap.nextFree(base, length)).toBe(base);
-    expect(bitmap.take(base, length)).toBe(true);
-    expect(bitmap.take(base, length)).toBe(false);
-    expect(bitmap.countTaken(0n, end - 1n)).toBe(size);
-    expect(isTaken(bitmap, base) && isTaken(bitmap, last)).toBe(true);
-    if (base > 0n) expect(isTaken(bitmap, base - 1n)).toBe(false);
-    expect(bitmap.nextFree(base, Number(bits))).toBe(last + 1n < end ? last + 1n : undefined);
+    expect(blocks.nextFree(base, length)).toBe(base);
+    expect(blocks.take(base, length)).toBe(true);
+    expect(blocks.take(base, length)).toBe(false);
+    expect(blocks.countTaken(0n, end - 1n)).toBe(size);
+    expect(isTaken(blocks, base) && isTaken(blocks, last)).toBe(true);
+    if (base > 0n) expect(isTaken(blocks, base - 1n)).toBe(false);
+    expect(blocks.nextFree(base, Number(bits))).toBe(last + 1n < end ? last + 1n : undefined);
 
     // One address out of the middle, then the prefix cannot be released as a whole.
     const hole = base + size / 2n;
-    expect(bitmap.release(hole, Number(bits))).toBe(true);
-    expect(bitmap.release(base, length)).toBe(false);
-    expect(bitmap.countTaken(0n, end - 1n)).toBe(size - 1n);
-    expect(bitmap.nextFree(base, Number(bits))).toBe(hole);
-    expect(bitmap.take(hole, Number(bits))).toBe(true);
+    expect(blocks.release(hole, Number(bits))).toBe(true);
+    expect(blocks.release(base, length)).toBe(false);
+    expect(blocks.countTaken(0n, end - 1n)).toBe(size - 1n);
+    expect(blocks.nextFree(base, Number(bits))).toBe(hole);
+    expect(blocks.take(hole, Number(bits))).toBe(true);
 
-    expect(bitmap.release(base, length)).toBe(true);
-    expect(bitmap.release(base, length)).toBe(false);
-    expect(bitmap.countTaken(0n, end - 1n)).toBe(0n);
-    expect(bitmap.nextFree(0n, 0)).toBe(0n);
+    expect(blocks.release(base, length)).toBe(true);
+    expect(blocks.release(base, length)).toBe(false);
+    expect(blocks.countTaken(0n, end - 1n)).toBe(0n);
+    expect(blocks.nextFree(0n, 0)).toBe(0n);
   });
 });
 
 it("counts exactly where numbers would round", () => {
   const prefix = parsePrefix("2001:db8::/32") ?? expect.fail("no prefix");
-  const bitmap = new AddressBitmap(6);
-  bitmap.take(prefix.base, 33);
-  bitmap.take(ipToNumber(ip("2001:db8:8000::1")), 128);
-  expect(bitmap.countTaken(prefix.base, prefixLast(prefix))).toBe(2n ** 95n + 1n);
+  const blocks = new FreeBlocks(6);
+  blocks.take(prefix.base, 33);
+  blocks.take(ipToNumber(ip("2001:db8:8000::1")), 128);
+  expect(blocks.countTaken(prefix.base, prefixLast(prefix))).toBe(2n ** 95n + 1n);
 });
 
 it("refuses numbers that are no address", () => {
-  expect(() => new AddressBitmap(4).take(2n ** 32n, 32)).toThrow(RangeError);
-  expect(() => new AddressBitmap(6).release(-1n, 128)).toThrow(RangeError);
+  expect(() => new FreeBlocks(4).take(2n ** 32n, 32)).toThrow(RangeError);
+  expect(() => new FreeBlocks(6).release(-1n, 128)).toThrow(RangeError);
 });
