@@ -1,55 +1,62 @@
 #!/bin/sh
-# Runs the tests of the named kinds: unit, system, long. The last line is `N passed, N failed`; a skipped test fails the run.
+# Runs the tests of the named kinds: unit, system, kubernetes, long. The last line is `N passed, N failed`; a skipped test fails the run.
 set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
 cd "$root"
 PATH="$root/node_modules/.bin:$PATH:/usr/local/sbin:/usr/sbin:/sbin"
 export PATH COCOON_NET_TEST_SKIPPED_FAILS=1
 
+# One job: a vitest project, or one folder of a lane. Its output appears as a whole when it ends.
+if [ "${1:-}" = --job ]; then
+  results=$2 project=$3 folder=${4:-}
+  name=$(basename "${folder:-$project}")
+  # Jobs that run together need separate caches.
+  set -- vitest run --no-cache --fsModuleCachePath "node_modules/.vitest-cache/$name" --project "$project"
+  [ -z "$folder" ] || set -- test/setup/lane.sh "$@" "$root/$folder/"
+  began=$(date +%s)
+  echo "started: $name"
+  "$@" >"$results/$name.log" 2>&1 || touch "$results/failed"
+  echo "$(($(date +%s) - began)) s $name" >>"$results/times"
+  exec flock "$results" cat "$results/$name.log"
+fi
+
 results=$(mktemp -d)
 trap 'rm -rf "$results"' EXIT
 trap 'exit 143' INT TERM
 
-# A pipe would hide the exit code, so each run leaves it in a file.
-run() {
-  name=$1
-  shift
-  code=0
-  "$@" 2>&1 || code=$?
-  echo "$code" >"$results/$name.code"
-}
-shown() {
-  run "$@" | tee "$results/$1.log"
-}
-# Each has a cache of its own: two at a time would spoil each other's.
-tests_of() {
-  echo vitest run --no-cache --fsModuleCachePath "node_modules/.vitest-cache/$1" --project "$1"
+# System tests wait for about half of their time, so two jobs share a processor. The upper limit saves memory.
+workers=$(($(nproc) * 2))
+[ "$workers" -le 6 ] || workers=6
+workers=${TEST_JOBS:-$workers}
+# These start first, so that no long job runs alone at the end.
+SLOW='test/(e2e|torture|cloud-e2e|stores|crash|fuzz|packaging|faults)$'
+
+lane_jobs() {
+  NO_COLOR=1 vitest list --filesOnly --project 'lane-*' >"$results/files"
+  sed -nE 's,^\[([^]]+)\] (test/[^/]+)/.*,\1 \2,p' "$results/files" | sort | uniq -c | sort -rn |
+    awk '{ print $2, $3 }' >"$results/folders"
+  grep -E "$SLOW" "$results/folders"
+  grep -vE "$SLOW" "$results/folders"
 }
 
-# All at a time, of which one is shown as it comes and the others when all are done.
-lanes() {
-  for lane in lane-two lane-three; do
-    # shellcheck disable=SC2046 # the options are words
-    run "$lane" test/setup/lane.sh $(tests_of "$lane") >"$results/$lane.log" &
-  done
-  # shellcheck disable=SC2046
-  shown lane-one test/setup/lane.sh $(tests_of lane-one)
-  wait
-  cat "$results/lane-two.log" "$results/lane-three.log"
-}
-
+# Unit tests and the lanes share one queue. The other projects run afterwards, each alone.
 kinds() {
+  alone=
   for kind in "$@"; do
     case $kind in
+    unit) echo unit ;;
     system)
-      lanes
-      # shellcheck disable=SC2046
-      shown alone $(tests_of alone)
+      lane_jobs
+      alone="$alone alone"
       ;;
-    # shellcheck disable=SC2046
-    *) shown "$kind" $(tests_of "$kind") ;;
+    *) alone="$alone $kind" ;;
     esac
+  done >"$results/queue"
+  xargs -r -L 1 -P "$workers" test/setup/test.sh --job "$results" <"$results/queue" || touch "$results/failed"
+  for project in $alone; do
+    { vitest run --no-cache --project "$project" 2>&1 || touch "$results/failed"; } | tee "$results/$project.log"
   done
+  [ ! -e "$results/times" ] || sort -rn "$results/times"
 }
 
 # Of each run the last line is its count; one without a count has failed as a whole. What failed stands at the end, where a
@@ -69,4 +76,4 @@ summary() {
 
 kinds "$@"
 summary
-! grep -qvx 0 "$results"/*.code
+[ ! -e "$results/failed" ]
