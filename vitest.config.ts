@@ -1,19 +1,16 @@
-// Which tests run how: unit tests side by side, system tests (namespaces, runtimes, guests) one file at a time in each of three
-// lanes. test/setup/test.sh runs the lanes beside each other, each with processes, mounts and namespaces of its own.
+// Which tests run how. Unit tests run side by side. System tests (namespaces, runtimes, guests) run one file of a folder at a
+// time; test/setup/test.sh runs several folders at once, each with its own processes, mounts and namespaces.
 import { defineConfig } from "vitest/config";
 import { SummaryReporter } from "#test/setup/summary-reporter.ts";
 
-/**
- * Folders of tests that change namespaces, disks or processes, of their own alone; they need root and Linux. The lanes are
- * about equally long, and wait for half of their time: two processors carry all three.
- */
+/** Folders of tests that change only their own namespaces, disks and processes. They need root and Linux. */
 const LANES = {
-  "lane-one": ["cloud-e2e", "packaging", "stores"],
+  "lane-one": ["bench", "cloud-e2e", "packaging", "stores", "vm"],
   "lane-two": ["conformance", "e2e", "kit", "system"],
   "lane-three": ["crash", "durability", "faults", "fuzz", "go-version", "torture"],
 } as const;
-/** Folders of tests that look at the whole machine, or count what the processor does: nothing may run beside them. */
-const ALONE_FOLDERS = ["bench", "containerd", "demo", "vm"];
+/** Folders of tests that look at the whole machine: nothing may run beside them. */
+const ALONE_FOLDERS = ["containerd", "demo"];
 /** Folders of tests that take longer than the whole of `make test` may; `make test-full` runs them. */
 const LONG_FOLDERS = ["long"];
 /** Folders of tests that need Kubernetes programs, which apt does not have; `make test-kubernetes` runs them. */

@@ -1,26 +1,26 @@
-// What of one pool is still to be had: in its bitmap everything is taken that it does not give out, so that no search looks elsewhere.
+// What of one pool is still to be had: in its allocator everything is taken that it does not give out, so that no search looks elsewhere.
 
 import { familyBits } from "#core/address/address.ts";
 import { type Prefix, prefixLast, prefixSize } from "#core/address/prefix.ts";
 import { type Span, blocksOf, countWithin } from "#core/address/span.ts";
-import { AddressBitmap } from "#core/space/address-bitmap.ts";
+import { FreeBlocks } from "#core/space/free-blocks.ts";
 import type { Layout } from "./layout.ts";
 import type { Strategy } from "./objects.ts";
 
 export class PoolSpace {
   readonly layout: Layout;
-  readonly #bitmap: AddressBitmap;
+  readonly #unused: FreeBlocks;
   /** Whether two holders share an address: then nothing can be released by itself. */
   #isTangled = false;
 
   /** With what is held of the pool already, wherever it lies. */
   constructor(layout: Layout, held: Iterable<Prefix>) {
     this.layout = layout;
-    this.#bitmap = new AddressBitmap(layout.family);
-    this.#bitmap.take(0n, 0);
+    this.#unused = new FreeBlocks(layout.family);
+    this.#unused.take(0n, 0);
     for (const span of layout.open)
       for (const { base, length } of blocksOf(layout.family, span))
-        this.#bitmap.release(base, length);
+        this.#unused.release(base, length);
     for (const block of held) for (const part of this.#partsOf(block)) this.#fill(part);
   }
 
@@ -28,7 +28,7 @@ export class PoolSpace {
   take(block: Prefix): boolean {
     return (
       !this.#isTangled &&
-      this.#partsOf(block).every(({ base, length }) => this.#bitmap.take(base, length))
+      this.#partsOf(block).every(({ base, length }) => this.#unused.take(base, length))
     );
   }
 
@@ -36,7 +36,7 @@ export class PoolSpace {
   release(block: Prefix): boolean {
     return (
       !this.#isTangled &&
-      this.#partsOf(block).every(({ base, length }) => this.#bitmap.release(base, length))
+      this.#partsOf(block).every(({ base, length }) => this.#unused.release(base, length))
     );
   }
 
@@ -64,15 +64,15 @@ export class PoolSpace {
 
   /** The length of the largest block that is free. */
   get largestFree(): number | undefined {
-    return this.#bitmap.largestFree();
+    return this.#unused.largestFree();
   }
 
   #chooseBase(length: number, strategy: Strategy): bigint | undefined {
     switch (strategy) {
       case "FirstFit":
-        return this.#bitmap.nextFree(0n, length);
+        return this.#unused.nextFree(0n, length);
       case "BestFit":
-        return this.#bitmap.tightestFree(length);
+        return this.#unused.tightestFree(length);
       case "LeastUtilized":
         return this.#inEmptiestRange(length);
     }
@@ -91,14 +91,14 @@ export class PoolSpace {
       .filter(({ free }) => free > 0n)
       .toSorted((one, other) => Number(other.free * one.open - one.free * other.open));
     for (const { range } of ranges) {
-      const base = this.#bitmap.nextFree(range.first, length);
+      const base = this.#unused.nextFree(range.first, length);
       if (base !== undefined && base <= range.last) return base;
     }
     return undefined;
   }
 
   #taken({ first, last }: Span): bigint {
-    return this.#bitmap.countTaken(first, last);
+    return this.#unused.countTaken(first, last);
   }
 
   #openOf(block: Prefix): bigint {
@@ -119,7 +119,7 @@ export class PoolSpace {
 
   /** Takes whatever of the block is free. */
   #fill(block: Prefix): void {
-    if (this.#bitmap.take(block.base, block.length)) return;
+    if (this.#unused.take(block.base, block.length)) return;
     this.#isTangled = true;
     if (this.#taken({ first: block.base, last: prefixLast(block) }) === prefixSize(block)) return;
     const length = block.length + 1;

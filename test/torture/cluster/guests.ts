@@ -12,7 +12,8 @@ import { messageTypes } from "#broker/dhcp/message.ts";
 import { options, readOption } from "#broker/dhcp/options.ts";
 import { decodePacket } from "#broker/dhcp/packet.ts";
 import { clientPacket } from "#test/kit/client-packet.ts";
-import { type DhcpWire, openDhcpWire } from "#test/kit/dhcp-wire.ts";
+import type { BridgeLocation } from "#test/kit/tap.ts";
+import { type VmPorts, openVmPorts } from "#test/kit/vm-ports.ts";
 import { SECOND } from "#core/time.ts";
 import type { LeaseAnswer } from "#api/contract.ts";
 import type { Random } from "#test/torture/random.ts";
@@ -58,7 +59,7 @@ export class Guests implements Disposable {
   readonly held: Map<Mac, Held>;
   readonly #history: History;
   readonly #random: Random;
-  readonly #wire: DhcpWire;
+  readonly #wire: VmPorts;
   readonly #asked = new Map<number, Question>();
   readonly #timer: NodeJS.Timeout;
   readonly #prefix: string;
@@ -74,7 +75,7 @@ export class Guests implements Disposable {
 
   constructor(
     machine: MachineName,
-    link: string,
+    bridge: BridgeLocation,
     { history, random, prefix, held = new Map() }: GuestsSetting,
   ) {
     this.held = new Map(held);
@@ -83,7 +84,7 @@ export class Guests implements Disposable {
     this.#history = history;
     this.#random = random;
     this.#prefix = prefix;
-    this.#wire = openDhcpWire(link);
+    this.#wire = openVmPorts(bridge);
     this.#timer = setInterval(() => this.#look(), LOOK_EVERY);
   }
 
@@ -135,6 +136,14 @@ export class Guests implements Disposable {
     const every = this.#crowd > 0 ? CROWD_ASKS_EVERY : ASK_EVERY;
     this.#askAt = this.#history.now() + every * (0.5 + this.#random.real());
     this.#act();
+    this.#deleteReleased();
+  }
+
+  /** A VM is deleted with its tap some time after it released its address. */
+  #deleteReleased(): void {
+    for (const [mac, at] of this.#released)
+      if (this.#history.now() - at > TURN && !this.held.has(mac) && !this.#looking.includes(mac))
+        this.#wire.unplug(mac);
   }
 
   #act(): void {

@@ -7,7 +7,7 @@ import { HOUR, SECOND } from "#core/time.ts";
 import { type PoolFile, readPoolFile } from "#state/pool-file.ts";
 import type { CloudNode } from "#test/cloud-e2e/cloud-node.ts";
 import { type BrokerProcess, DIST, startBroker } from "#test/kit/broker-process.ts";
-import { joinByVeth, type NetworkNamespace } from "#test/kit/namespaces.ts";
+import type { NetworkNamespace } from "#test/kit/namespaces.ts";
 import type { Output, Running } from "#test/kit/process.ts";
 
 const DAY = 24 * HOUR;
@@ -22,20 +22,17 @@ export const SUPPLIES = {
   movable: ["--movable", "--pool-size", "20"],
 } as const;
 export type Supply = keyof typeof SUPPLIES;
-/** As many guests behind a port as want to. */
-const OWN_SETTINGS = { COCOON_NET_DHCP_LEASES_PER_PORT: "0" };
 
 export interface MachineSetting {
   readonly cloudNode: CloudNode;
-  /** Where its guests' link ends. */
+  /** Where its uplink ends. */
   readonly site: NetworkNamespace;
   readonly index: number;
 }
 
 export class Machine implements AsyncDisposable {
   readonly index: number;
-  /** The site's end of its guests' link. */
-  readonly link: string;
+  readonly bridge: string;
   readonly #node: CloudNode;
   readonly #site: NetworkNamespace;
   #broker: BrokerProcess | undefined;
@@ -50,7 +47,7 @@ export class Machine implements AsyncDisposable {
     this.#node = cloudNode;
     this.#site = site;
     this.index = index;
-    this.link = `guests${index}`;
+    this.bridge = cloudNode.bridge;
   }
 
   get namespace(): NetworkNamespace {
@@ -136,20 +133,11 @@ export class Machine implements AsyncDisposable {
       const { folder, env } = this.#node;
       this.#broker = await startBroker({
         ...this.#node,
-        env: { ...env, ...OWN_SETTINGS, TEST_CLOCK_AHEAD: join(folder, "ahead") },
+        env: { ...env, TEST_CLOCK_AHEAD: join(folder, "ahead") },
         command: ["sh", join(folder, "run.sh"), "daemon"],
         flags: ["--reclaimer"],
       });
     } else await this.#broker.start();
-    await this.#plugGuests();
-  }
-
-  /** Its guests' link goes with the bridge. */
-  async #plugGuests(): Promise<void> {
-    const inside = { namespace: this.namespace, link: "guests", bridge: this.#node.bridge };
-    const has = await this.namespace.attempt(["ip", "link", "show", "guests"]);
-    if (has.code !== 0) await joinByVeth({ namespace: this.#site, link: this.link }, inside);
-    else await this.namespace.exec(["ip", "link", "set", "guests", "master", inside.bridge]);
   }
 
   async kill(): Promise<void> {

@@ -162,7 +162,7 @@ export class World implements AsyncDisposable {
     const held = hasPlace ? before?.held : undefined;
     const prefix = `02:00:${high}:${low}`;
     const about = { history: this.history, random: this.random, prefix, held };
-    this.guests.set(machine, new Guests(life, machine.link, about));
+    this.guests.set(machine, new Guests(life, machine, about));
   }
 
   /** Whether guests ask for anything. */
