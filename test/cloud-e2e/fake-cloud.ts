@@ -55,7 +55,7 @@ export type FakeCloudSetting = {
 
 /** Starts the fake and waits until it listens; disposing kills it. */
 export async function startFakeCloud(setting: FakeCloudSetting): Promise<FakeCloud> {
-  const socket = join(setting.folder, "control.sock");
+  const socket = join(setting.folder, "fake-cloud.sock");
   const process_ = setting.namespace.spawn([
     process.execPath,
     ...setting.command,

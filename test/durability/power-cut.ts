@@ -114,6 +114,7 @@ async function startBroker(machine: Guest): Promise<void> {
     "ip link set cni0 up",
     "ip addr flush dev eth0",
     "ip link set eth0 master cni0 up",
+    // That card is an uplink with many guests behind it, for which the guards must be off.
     "(chroot /disk /broker daemon --guest-mac-check=false --guest-isolation=false </dev/null >/dev/console 2>&1 &)",
   ];
   await machine.exec(mounts.join("; "));
