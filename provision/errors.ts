@@ -11,3 +11,6 @@ export const failure = (
 
 export const reasonOf = (thrown: unknown): string =>
   thrown instanceof Error ? thrown.message.trim() : String(thrown);
+
+/** The cloud's range for all nodes does not contain this node's subnet. */
+export class RangeTooSmall extends BrokerError {}

@@ -3,6 +3,7 @@
 import { type BrokerError, toBrokerError } from "#core/errors.ts";
 import { requireIdentity, withCloud } from "#provision/clouds.ts";
 import { CLOUD_PATIENCE_MS } from "#provision/cloud-side.ts";
+import { RangeTooSmall } from "#provision/errors.ts";
 import { goalOf, settingsOf } from "#provision/goal.ts";
 import { prepareInit } from "#provision/init.ts";
 import { type Config, cloudEnvironment } from "#config/load.ts";
@@ -44,8 +45,9 @@ export async function checkInit(
 const warned = (text: string): Finding =>
   warning(CHECK, text, "cocoon-net init --dry-run shows what would be done");
 
-function refused({ code, message, hint }: BrokerError): Finding {
-  const symptom = message.includes("does not cover") ? symptoms.rangeTooSmall : undefined;
+function refused(error: BrokerError): Finding {
+  const { code, message, hint } = error;
+  const symptom = error instanceof RangeTooSmall ? symptoms.rangeTooSmall : undefined;
   return code === "cloud-unavailable"
     ? warning(CHECK, `the cloud could not be read: ${message}`, hint)
     : problem(CHECK, message, hint, symptom);

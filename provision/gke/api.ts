@@ -1,6 +1,7 @@
 // The calls to Compute Engine that provisioning makes, typed; nothing else goes over its wire.
 
 import type * as z from "zod/mini";
+import { isFault } from "#provision/fault.ts";
 import {
   type Alias,
   type Instance,
@@ -27,6 +28,9 @@ export type OperationScope =
 
 /** Instances on a page when the owner of a range is looked for. */
 const PAGE = "200";
+/** Without this selection each instance comes with up to 512 KB of metadata. */
+const LISTED_FIELDS =
+  "nextPageToken,items/*/instances(id,name,zone,networkInterfaces/aliasIpRanges)";
 
 /** Repeated requests to change something carry the same ID: the cloud makes the change once. */
 export interface Change {
@@ -89,10 +93,23 @@ export class ComputeApi {
     requestId: string,
     signal: AbortSignal,
   ): Promise<Operation | undefined> {
-    const query = { filter: `clientOperationId = "${requestId}"` };
-    const [name, place] = [`${collection(scope)}.list`, operationsPath(scope)];
-    const { items } = await this.#get(name, place, query, answers.operationList, signal);
+    const filter = `clientOperationId = "${requestId}"`;
+    const items = await this.operations(scope, { filter }, signal).catch((thrown: unknown) => {
+      // That filter is undocumented. An operation that still runs is among the newest.
+      if (!isFault(thrown, "refused")) throw thrown;
+      return this.operations(scope, { orderBy: "creationTimestamp desc" }, signal);
+    });
     return items.find(({ clientOperationId }) => clientOperationId === requestId);
+  }
+
+  /** The first page. */
+  async operations(
+    scope: OperationScope,
+    query: Readonly<Record<string, string>>,
+    signal: AbortSignal,
+  ): Promise<readonly Operation[]> {
+    const [name, place] = [`${collection(scope)}.list`, operationsPath(scope)];
+    return (await this.#get(name, place, query, answers.operationList, signal)).items;
   }
 
   /** One page of all instances of a project. */
@@ -101,7 +118,12 @@ export class ComputeApi {
     pageToken: string | undefined,
     signal: AbortSignal,
   ): Promise<InstanceList> {
-    const query = { maxResults: PAGE, ...(pageToken === undefined ? {} : { pageToken }) };
+    const query = {
+      maxResults: PAGE,
+      fields: LISTED_FIELDS,
+      returnPartialSuccess: "true",
+      ...(pageToken === undefined ? {} : { pageToken }),
+    };
     const place = path`projects/${project}/aggregated/instances`;
     return this.#get("instances.aggregatedList", place, query, answers.instanceList, signal);
   }

@@ -6,6 +6,7 @@ import { differ, remedyOf } from "#provision/differ.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { isOfSubnet, singleRange } from "./alias-ranges.ts";
 import { type GkeObserved, RANGE_REMEDY, placeOf } from "./observed.ts";
+import { POD_RANGE_REMEDY, displacedPodRange } from "./pod-range.ts";
 import type { Alias } from "./resources.ts";
 
 /** What pool.json says and the cloud or this machine does not. */
@@ -24,6 +25,7 @@ export function compare(pool: PoolFile, observed: GkeObserved): readonly Differe
   const lackingOf = (ranges: readonly string[]): string =>
     ranges.filter((range) => !there.has(range)).join(", ");
   const isAgentOn = agent.units.length > 0 && !agent.routesOff;
+  const displaced = displacedPodRange(nic.aliasIpRanges, observed.rangeName);
   return [
     ...differ(
       "instance",
@@ -57,6 +59,12 @@ export function compare(pool: PoolFile, observed: GkeObserved): readonly Differe
       lackingOf(pool.blocks.flatMap(({ ips = [] }) => ips.map(singleRange))),
       "",
       `their guests cannot be reached: cocoon-net move ADDRESS --to ${pool.nodeName} puts each back`,
+    ),
+    ...differ(
+      `first alias range on ${nic.name}, which GKE gives to pods`,
+      displaced?.pods ?? "",
+      displaced?.ours ?? "",
+      POD_RANGE_REMEDY,
     ),
     ...rangeDifferences(pool, observed, alias),
     ...differ(

@@ -9,12 +9,17 @@ import { toBrokerError } from "#core/errors.ts";
 import { failure, reasonOf } from "#provision/errors.ts";
 import type { StepOutcome, Run } from "#provision/cloud.ts";
 import type { Notes } from "#state/provisioning-journal.ts";
-import { readBounded } from "#state/read-bounded.ts";
+import { readBytes } from "#state/read-bounded.ts";
 import { replaceFile } from "#state/replace-file.ts";
-import { type Replaced, routesAreOff, turnBack, turnOff } from "./instance-config.ts";
+import { type Replaced, routesAreOff, setsRoutes, turnBack, turnOff } from "./instance-config.ts";
 
 /** Read by the agent at its start. */
 export const AGENT_CONFIG = "/etc/default/instance_configs.cfg";
+/** The agent reads `.distro` after that file and `.template` last. The last value wins. */
+const TEMPLATE = `${AGENT_CONFIG}.template`;
+const OVERRIDES = [TEMPLATE, `${AGENT_CONFIG}.distro`];
+/** Since version 20250901.00 a plugin holds the settings, and it outlives a restart of the units. */
+const PLUGIN_CONTROL = "/usr/bin/ggactl_plugin";
 const MODE = 0o644;
 const MAX_BYTES = 1_048_576;
 /** Kept in the journal, whose texts are bounded; a line of this key is much shorter. */
@@ -30,6 +35,8 @@ export interface AgentObserved {
   /** Its units on this machine; none: there is no agent. */
   readonly units: readonly string[];
   readonly routesOff: boolean;
+  /** The file in which a change takes effect, where that is not the main one. */
+  readonly file?: string;
 }
 
 export interface AgentOptions {
@@ -55,17 +62,24 @@ export class GuestAgent {
   }
 
   async observe(): Promise<AgentObserved> {
-    return { units: this.#units(), routesOff: routesAreOff((await this.#read()) ?? "") };
+    const overrides = await Promise.all(OVERRIDES.map((file) => this.#read(file)));
+    const override = overrides.find((text = "") => setsRoutes(text));
+    return {
+      units: this.#units(),
+      routesOff: routesAreOff(override ?? (await this.#read(AGENT_CONFIG)) ?? ""),
+      ...(override === undefined ? {} : { file: TEMPLATE }),
+    };
   }
 
   /** Switches the routes off; what was there before goes to the journal first. Where it cannot, the pool is usable all the same. */
   async turnOff(run: Run): Promise<StepOutcome> {
-    const before = await this.#read();
-    if (!routesAreOff(before ?? "")) {
+    const { file = AGENT_CONFIG, routesOff } = await this.observe();
+    if (!routesOff) {
+      const before = await this.#read(file);
       const { text, replaced } = turnOff(before ?? "");
-      await run.note(notesOf(replaced, before !== undefined));
+      await run.note({ ...notesOf(replaced, before !== undefined), path: file });
       try {
-        await this.#write(text);
+        await this.#write(file, text);
       } catch (thrown) {
         const { message, hint } = toBrokerError(thrown);
         return {
@@ -80,11 +94,12 @@ export class GuestAgent {
 
   /** Puts back what {@link GuestAgent.turnOff} has noted. */
   async turnBack(run: Run, noted: Notes): Promise<StepOutcome> {
-    const text = await this.#read();
+    const file = changedFile(noted);
+    const text = await this.#read(file);
     const restored = turnBack(text ?? "", replacedOf(noted));
     if (text !== undefined && noted["file"] === "absent" && restored.trim() === "")
-      await rm(await this.#path(), { force: true });
-    else if (text !== undefined && restored !== text) await this.#write(restored);
+      await rm(await this.#path(file), { force: true });
+    else if (text !== undefined && restored !== text) await this.#write(file, restored);
     return { kind: "done", notes: await this.#restart(run) };
   }
 
@@ -99,46 +114,56 @@ export class GuestAgent {
     const units = this.#units();
     if (units.length === 0 || !existsSync(join(this.#options.root, SYSTEMD_RUNS)))
       return { restart: "not needed" };
+    const control = join(this.#options.root, PLUGIN_CONTROL);
     try {
       await this.#options.restart(units, run.signal);
+      if (existsSync(control))
+        await promisify(execFile)(control, ["coreplugin", "restart"], {
+          timeout: RESTART_DEADLINE,
+          signal: run.signal,
+        });
       return { restart: "done" };
     } catch (thrown) {
       run.signal.throwIfAborted();
       run.progress(
-        `warning: the guest agent could not be restarted (${reasonOf(thrown)}); restart ${units.join(" ")} by hand, or reboot`,
+        `warning: the guest agent could not be restarted (${reasonOf(thrown)}); ${existsSync(control) ? "run ggactl_plugin coreplugin restart" : `restart ${units.join(" ")}`} by hand, or reboot`,
       );
       return { restart: "failed" };
     }
   }
 
-  #read(): Promise<string | undefined> {
-    return readBounded(join(this.#options.root, AGENT_CONFIG), MAX_BYTES).catch(
+  #read(file: string): Promise<string | undefined> {
+    return readBytes(join(this.#options.root, file), MAX_BYTES).then(
+      (bytes) => bytes?.toString(),
       (thrown: unknown) => {
-        throw unusable("read", thrown);
+        throw unusable(`read ${file}`, thrown);
       },
     );
   }
 
-  async #write(text: string): Promise<void> {
+  async #write(file: string, text: string): Promise<void> {
     try {
-      const path = await this.#path();
-      await mkdir(dirname(path), { recursive: true });
+      const path = await this.#path(file);
+      await mkdir(dirname(path), { recursive: true, mode: 0o755 });
       const mode = await stat(path).then(
         (found) => found.mode & 0o777,
         () => MODE,
       );
       await replaceFile(path, text, mode);
     } catch (thrown) {
-      throw unusable("write", thrown);
+      throw unusable(`write ${file}`, thrown);
     }
   }
 
   /** The file itself where its name is a link to it. */
-  #path(): Promise<string> {
-    const path = join(this.#options.root, AGENT_CONFIG);
+  #path(file: string): Promise<string> {
+    const path = join(this.#options.root, file);
     return realpath(path).catch(() => path);
   }
 }
+
+export const changedFile = (noted: Notes): string =>
+  noted["path"] === TEMPLATE ? TEMPLATE : AGENT_CONFIG;
 
 const notesOf = ({ line, section }: Replaced, file: boolean): Notes => ({
   file: file ? "present" : "absent",
@@ -157,7 +182,7 @@ function replacedOf(notes: Notes): Replaced {
 const unusable = (action: string, thrown: unknown): Error =>
   failure(
     "system-failure",
-    `cannot ${action} ${AGENT_CONFIG}: ${reasonOf(thrown)}`,
-    "run as root; on a read-only root set the metadata attribute disable-address-manager=true instead (docs/gke.md)",
+    `cannot ${action}: ${reasonOf(thrown)}`,
+    "run as root, or set ip_aliases = false in the node image (docs/gke.md)",
     thrown,
   );

@@ -25,6 +25,8 @@ export function routesAreOff(text: string): boolean {
   return /^(false|f|0|no|n|off)$/i.test(value ?? "");
 }
 
+export const setsRoutes = (text: string): boolean => find(text.split("\n")).line !== undefined;
+
 /** Turns them off. */
 export function turnOff(text: string): { readonly text: string; readonly replaced: Replaced } {
   const lines = text.split("\n");

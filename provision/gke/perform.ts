@@ -3,6 +3,7 @@
 import { parsePrefix } from "#core/address/prefix.ts";
 import type { Run, StepOutcome } from "#provision/cloud.ts";
 import type { Timing } from "#provision/retry.ts";
+import { unrecordedRun } from "#provision/unrecorded-run.ts";
 import type { ComputeApi } from "./api.ts";
 import { makeChange } from "./change.ts";
 import type { GuestAgent } from "./guest-agent.ts";
@@ -10,6 +11,7 @@ import { instanceReference, placeOf } from "./observed.ts";
 import { nic0, zoneOf } from "./observe.ts";
 import { checkOwner } from "./owner.ts";
 import { checkCovers, checkInstance } from "./plan-init.ts";
+import { displacedPodRange, podRangeConflict } from "./pod-range.ts";
 import type { Alias } from "./resources.ts";
 import type { AliasWork, GkeWork, RangeWork } from "./step-work.ts";
 
@@ -28,6 +30,7 @@ export function perform(performer: Performer, work: GkeWork, run: Run): Promise<
     case "make-range":
       return makeRange(performer, work, run);
     case "add-alias":
+      return addAlias(performer, work, run);
     case "remove-alias":
       return changeAlias(performer, work, run);
     default:
@@ -65,11 +68,26 @@ function makeRange(
   });
 }
 
+/** The cloud may sort the list. If that puts a new range before the pod range, the change is undone. */
+async function addAlias(performer: Performer, work: AliasWork, run: Run): Promise<StepOutcome> {
+  const lists: (readonly Alias[])[] = [];
+  const outcome = await changeAlias(performer, work, run, (aliases) => lists.push(aliases));
+  const [before = []] = lists;
+  const displaced = displacedPodRange(lists.at(-1) ?? [], work.rangeName);
+  if (displaced === undefined || displacedPodRange(before, work.rangeName) !== undefined)
+    return outcome;
+  const ranges = work.ranges.filter((range) => !before.some((one) => one.ipCidrRange === range));
+  const undo = unrecordedRun(run.identity, run.signal);
+  await changeAlias(performer, { ...work, kind: "remove-alias", ranges }, undo);
+  throw podRangeConflict(displaced);
+}
+
 /** Every other entry is sent back as it was read, in its order: GKE takes the node's pod range from the first one. */
 function changeAlias(
   { api, timing }: Performer,
   { kind, rangeName, cidr, ranges }: AliasWork,
   run: Run,
+  onRead?: (aliases: readonly Alias[]) => void,
 ): Promise<StepOutcome> {
   const { identity, signal } = run;
   const reference = instanceReference(identity);
@@ -85,6 +103,7 @@ function changeAlias(
       const instance = await api.instance(reference, signal);
       checkInstance(identity, instance);
       const { name, fingerprint, aliasIpRanges } = nic0(instance);
+      onRead?.(aliasIpRanges);
       const there = new Set(aliasIpRanges.filter(isOurs).map(({ ipCidrRange }) => ipCidrRange));
       const adding = kind === "add-alias";
       if (there.size === (adding ? ranges.length : 0)) return { fingerprint, send: undefined };

@@ -1,6 +1,6 @@
 // What init does on GKE, decided from what is there: the secondary range, the alias range on nic0, the guest agent's routes.
 
-import { failure } from "#provision/errors.ts";
+import { RangeTooSmall, failure } from "#provision/errors.ts";
 import {
   type Prefix,
   containsPrefix,
@@ -16,6 +16,7 @@ import { MAX_ALIASES, inWords, isOfSubnet, isSingle, wantedRanges } from "./alia
 import { changingScopes } from "./credentials.ts";
 import { AGENT_CONFIG } from "./guest-agent.ts";
 import { type GkeObserved, RANGE_REMEDY, placeOf } from "./observed.ts";
+import { POD_RANGE_REMEDY, displacedPodRange, podRangeConflict } from "./pod-range.ts";
 import { GUEST_AGENT, type GkeStep, type GkeWork, rangeStepId } from "./step-work.ts";
 
 /** Per subnetwork. */
@@ -99,6 +100,10 @@ function aliasStep(goal: Goal, observed: GkeObserved): GkeStep {
       `${cidr} stands on ${nic.name} of ${instance.name} ${movable ? "as a whole, so that no address of it can move" : "address by address"}`,
       "run cocoon-net teardown first, then init again",
     );
+  // An interrupted run may have added the range without reading the order back.
+  const displaced = displacedPodRange(nic.aliasIpRanges, rangeName);
+  if (displaced !== undefined && entryOf(observed.provisioning, id)?.state === "intended")
+    throw podRangeConflict(displaced);
   const stands = new Set(nic.aliasIpRanges.map(({ ipCidrRange }) => ipCidrRange));
   const lacking = ranges.filter((range) => !stands.has(range));
   if (lacking.length === 0)
@@ -175,10 +180,10 @@ function rangeStep({ subnet, growing }: Goal, observed: GkeObserved, aliased: bo
 export function checkCovers(range: string, subnet: Prefix, target: string): void {
   const outer = parsePrefix(range);
   if (outer !== undefined && containsPrefix(outer, subnet)) return;
-  throw failure(
+  throw new RangeTooSmall(
     "cloud-conflict",
     `${target} has ${range}, which does not cover ${formatPrefix(subnet)}`,
-    RANGE_REMEDY,
+    { hint: RANGE_REMEDY },
   );
 }
 
@@ -193,7 +198,7 @@ function checkScopes({ scopes, instance }: GkeObserved): void {
 }
 
 function agentStep({ agent, provisioning }: GkeObserved): GkeStep {
-  const step = keepStep(GUEST_AGENT, AGENT_CONFIG, "");
+  const step = keepStep(GUEST_AGENT, agent.file ?? AGENT_CONFIG, "");
   if (agent.units.length === 0)
     return {
       ...step,
@@ -214,12 +219,11 @@ function agentStep({ agent, provisioning }: GkeObserved): GkeStep {
   };
 }
 
-function warningsOf(goal: Goal, { instance, rangeName }: GkeObserved, made: boolean): string[] {
+function warningsOf(goal: Goal, { nic, rangeName }: GkeObserved, made: boolean): string[] {
   const warnings: string[] = [];
-  if (!instance.canIpForward)
-    warnings.push(
-      `${instance.name} has no IP forwarding (canIpForward): addresses of its alias range pass, all others that guests send from are dropped; it can only be set when an instance is made`,
-    );
+  const displaced = displacedPodRange(nic.aliasIpRanges, rangeName);
+  if (displaced !== undefined)
+    warnings.push(`${podRangeConflict(displaced).message}; ${POD_RANGE_REMEDY}`);
   if (made)
     warnings.push(
       `secondary range ${rangeName} does not exist and is made as large as this node's subnet; for more than one node make it first, large enough for all of them (docs/gke.md)`,

@@ -3,7 +3,7 @@
 import { entryOf } from "#state/provisioning-journal.ts";
 import { type CloudPlan, keepStep } from "#provision/plan.ts";
 import { type AliasGroup, aliasGroups, inWords } from "./alias-ranges.ts";
-import { AGENT_CONFIG } from "./guest-agent.ts";
+import { changedFile } from "./guest-agent.ts";
 import { type GkeObserved, placeOf } from "./observed.ts";
 import { checkInstance } from "./plan-init.ts";
 import {
@@ -87,7 +87,7 @@ function whyItStays(cidr: string, { pool, provisioning }: GkeObserved, isTakable
 
 function agentStep(observed: GkeObserved): GkeStep {
   const { agent, provisioning } = observed;
-  const step = (detail: string) => keepStep(RESTORE_AGENT, AGENT_CONFIG, detail);
+  const step = (detail: string) => keepStep(RESTORE_AGENT, changedFile(entry?.notes ?? {}), detail);
   const noted = entryOf(provisioning, GUEST_AGENT)?.notes;
   if (noted?.["file"] === undefined || !isMadeHere(observed))
     return step("was not changed by init");

@@ -1,12 +1,13 @@
 // Another node's instance: a stopped one keeps its alias ranges, and they with their addresses, until somebody takes them away.
 
 import { type Prefix, containsPrefix, overlaps, parsePrefix } from "#core/address/prefix.ts";
+import { failure } from "#provision/errors.ts";
 import { isFault } from "#provision/fault.ts";
 import type { RemoteAccess, RemoteHands, RemoteMachine } from "#provision/remote-machine.ts";
 import { unrecordedRun } from "#provision/unrecorded-run.ts";
 import { MAX_ALIASES } from "./alias-ranges.ts";
 import { instanceReference } from "./observed.ts";
-import { nic0 } from "./observe.ts";
+import { nic0, zoneOf } from "./observe.ts";
 import { type Performer, perform } from "./perform.ts";
 import type { Alias, Instance } from "./resources.ts";
 
@@ -23,9 +24,20 @@ export function remoteInstances(performer: Performer): RemoteAccess {
       const found = await performer.api.instance(instanceReference(identity), signal);
       return found.id === identity.instance ? found : undefined;
     } catch (thrown) {
-      if (isFault(thrown, "gone")) return undefined;
-      throw thrown;
+      if (!isFault(thrown, "gone")) throw thrown;
     }
+    // A project or zone that the credentials cannot see may answer 404 too.
+    await performer.api
+      .operations(zoneOf(identity), { maxResults: "1" }, signal)
+      .catch((thrown: unknown) => {
+        if (!isFault(thrown, "gone", "denied", "refused")) throw thrown;
+        throw failure(
+          "cloud-denied",
+          `cannot confirm that instance ${identity.instance} is gone: ${thrown.message}`,
+          "use credentials that have compute.zoneOperations.list in the instance's project",
+        );
+      });
+    return undefined;
   }
   const hands: RemoteHands = {
     async look(machine, signal) {

@@ -28,7 +28,6 @@ const instance = z.object({
   id: identifier,
   name: text,
   status: z._default(text, ""),
-  canIpForward: z._default(z.boolean(), false),
   networkInterfaces: z.array(networkInterface).check(z.minLength(1), z.maxLength(MAX_INTERFACES)),
 });
 

@@ -95,7 +95,6 @@ const instance = (name: string, number: number, mac: string) => ({
   name,
   zone: "us-central1-a",
   id: `72340172838076${number}00`,
-  canIpForward: true,
   networkInterfaces: [
     {
       networkIP: `10.205.0.${number + 1}`,

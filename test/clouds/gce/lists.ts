@@ -1,7 +1,7 @@
 // Lists of the API: pages, and the part of the filter language that names a field and a value.
 
 import type { Answer, Exchange } from "#test/clouds/shared/http-server.ts";
-import { invalid, json } from "./errors.ts";
+import { GceError, invalid, json } from "./errors.ts";
 import { operationJson } from "./operation.ts";
 import { instanceJson, serviceAccount } from "./resource-json.ts";
 import type { GceState } from "./state.ts";
@@ -46,6 +46,9 @@ export function listOperations(
   exchange: Exchange,
   { path }: { readonly path: string },
 ): Answer {
+  const filter = exchange.url.searchParams.get("filter");
+  if (filter !== null && !state.options.filtersOperations)
+    throw invalid("filter", filter, "Invalid list filter expression.");
   const scope = path.replace(/\/operations$/, "");
   const user = serviceAccount(state.resources);
   const all = state.operations.list(scope).map((operation) => operationJson(operation, user));
@@ -60,11 +63,20 @@ export function listOperations(
 
 /** Items by zone; a zone without any on this page carries a warning. */
 export function listInstances(
-  { resources }: GceState,
+  { resources, options }: GceState,
   exchange: Exchange,
   { path }: { readonly path: string },
 ): Answer {
-  const all = resources.instances.map((instance) => instanceJson(resources, instance));
+  const { searchParams } = exchange.url;
+  if (options.zoneDown && searchParams.get("returnPartialSuccess") !== "true")
+    throw new GceError({ code: 503, message: "A zone is unavailable.", reason: "backendError" });
+  const metadata = { items: [{ key: "kube-env", value: "x".repeat(options.metadataBytes) }] };
+  const fields = searchParams.get("fields")?.split(/\W+/);
+  const selected = (item: Item): Item =>
+    Object.fromEntries(Object.entries(item).filter(([key]) => fields?.includes(key) ?? true));
+  const all = resources.instances.map((instance) =>
+    selected({ ...instanceJson(resources, instance), metadata }),
+  );
   const { items, ...rest } = page(exchange, all);
   const zones = resources.scenario.zones.map((zone) => {
     const instances = items.filter((item) => String(item["zone"]).endsWith(`/zones/${zone}`));
@@ -80,6 +92,6 @@ export function listInstances(
     kind: "compute#instanceAggregatedList",
     id: path,
     items: Object.fromEntries(zones),
-    ...rest,
+    ...selected(rest),
   });
 }

@@ -54,6 +54,14 @@ export interface Options {
   readonly staleFingerprint: "request" | "operation";
   /** Whether one change may remove and add alias ranges. */
   readonly mixedAliasChanges: "refused" | "allowed";
+  /** Whether the API sorts an interface's alias ranges by address, as one report says. */
+  readonly sortsAliases: boolean;
+  /** Whether operations can be filtered by `clientOperationId`, which no reference promises. */
+  readonly filtersOperations: boolean;
+  /** Size of each instance's metadata in a list. The cloud allows 512 KB. */
+  readonly metadataBytes: number;
+  /** Whether a zone is down. An aggregated list then fails unless it accepts a partial result. */
+  readonly zoneDown: boolean;
   readonly aliasesPerInterface: number;
   /** Quota ALIASES_PER_NETWORK_GLOBAL: ranges, whatever their size. */
   readonly aliasesPerNetwork: number;
@@ -79,6 +87,10 @@ export const DEFAULT_OPTIONS: Options = {
   callsUntilDone: 2,
   staleFingerprint: "request",
   mixedAliasChanges: "refused",
+  sortsAliases: false,
+  filtersOperations: true,
+  metadataBytes: 45_000,
+  zoneDown: false,
   aliasesPerInterface: 150,
   aliasesPerNetwork: 15_000,
   secondaryRangesPerSubnetwork: 170,
@@ -131,7 +143,6 @@ export const gkeNode = (number: number): InstanceScenario => ({
   name: `gke-demo-pool-${number}`,
   zone: "us-central1-a",
   id: `72340172838076${number}00`,
-  canIpForward: true,
   networkInterfaces: [
     {
       networkIP: `10.128.0.${number + 1}`,

@@ -158,7 +158,8 @@ export class GceState {
         403,
         "FORBIDDEN",
       );
-    this.replaceAliases(instance, nic, wanted);
+    const sorted = wanted.toSorted((a, b) => cidr(a.ipCidrRange).first - cidr(b.ipCidrRange).first);
+    this.replaceAliases(instance, nic, options.sortsAliases ? sorted : wanted);
     return undefined;
   }
 

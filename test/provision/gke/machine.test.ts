@@ -147,14 +147,9 @@ describe("10. permissions and scopes", () => {
     expect(node.fake.log.counts()["metadata.token"]).toBe(2);
   });
 
-  it("an instance without IP forwarding gets a warning", async () => {
+  it("an instance without IP forwarding, as GKE makes them, gets no warning", async () => {
     await using stack = new AsyncDisposableStack();
-    const instances = gkeScenario().instances.map((instance) => ({
-      ...instance,
-      canIpForward: false,
-    }));
-    const node = await testNode(stack, { instances });
-    const { plan } = await node.init();
-    expect(plan.warnings).toContainEqual(expect.stringContaining("canIpForward"));
+    const { plan } = await (await testNode(stack)).init();
+    expect(plan.warnings).not.toContainEqual(expect.stringContaining("canIpForward"));
   });
 });

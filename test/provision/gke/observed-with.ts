@@ -37,7 +37,6 @@ export function observedWith({
       id: "1",
       name: "node-1",
       status: "RUNNING",
-      canIpForward: true,
       networkInterfaces: [nic],
     },
     nic,

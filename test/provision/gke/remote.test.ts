@@ -46,3 +46,12 @@ it("a new instance of the same name is another machine: nothing is taken from it
   await remote.take(machine, never);
   expect(node.aliases()).toContain(SUBNET);
 });
+
+it("an instance is not gone when the credentials cannot see its zone", async () => {
+  await using stack = new AsyncDisposableStack();
+  const node = await testNode(stack);
+  await node.init();
+  const machine = machineIn(node);
+  const elsewhere = { ...machine, identity: { ...machine.identity, zone: "us-east1-b" } };
+  await expect(node.open().remote.look(elsewhere, never)).rejects.toThrow("cannot confirm");
+});

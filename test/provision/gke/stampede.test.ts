@@ -17,7 +17,6 @@ function instance(number: number): InstanceScenario {
   return {
     name: nameOf(number),
     zone: "us-central1-a",
-    canIpForward: true,
     networkInterfaces: [
       {
         networkIP: `10.128.1.${number}`,

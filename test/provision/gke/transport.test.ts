@@ -45,7 +45,6 @@ const metadata: Readonly<Record<string, string>> = {
 const instance = {
   id: "7",
   name: "node-1",
-  canIpForward: true,
   networkInterfaces: [
     {
       name: "nic0",
