@@ -95,6 +95,8 @@ export interface Published {
 export interface CloudAccess<Observed, Work> {
   /** This machine according to the metadata server; `undefined`: it is not in this cloud. At most 2 s. */
   detect(signal: AbortSignal): Promise<NodeIdentity | undefined>;
+  /** The single addresses that the cloud routes to this machine, by its metadata. Needs no credentials. */
+  routedAddresses?(signal: AbortSignal): Promise<readonly Ip[]>;
   /** Everything that plans depend on; changes nothing. `subnet` is undefined when nothing says which one. */
   observe(scope: Scope, signal: AbortSignal): Promise<Observed>;
   /** Makes one step of a plan. Throws when it failed and running again may help; nothing of it is lost in the journal. */

@@ -5,6 +5,7 @@ import { BrokerError, type ErrorCode } from "#core/errors.ts";
 /**
  * - `throttled`: too many calls; nothing was applied.
  * - `uncertain`: no answer that can be understood; a change may have been applied or not.
+ * - `processing`: an earlier request with this client token is still running.
  * - `busy`: the thing is in the middle of another change.
  * - `stale`: somebody else has changed it since it was read.
  * - `gone`: it does not exist (or not yet, just after it was made).
@@ -20,6 +21,7 @@ export type FaultKind = keyof typeof codes;
 const codes = {
   throttled: "cloud-unavailable",
   uncertain: "cloud-unavailable",
+  processing: "cloud-unavailable",
   busy: "cloud-unavailable",
   stale: "cloud-conflict",
   gone: "cloud-conflict",
@@ -85,7 +87,7 @@ export class CallFault extends BrokerError {
     this.kind = kind;
     this.reason = reason;
     this.after = after;
-    this.definite = kind !== "uncertain" && kind !== "token-reused";
+    this.definite = kind !== "uncertain" && kind !== "processing" && kind !== "token-reused";
   }
 }
 

@@ -37,6 +37,7 @@ export async function repeatCall<Result>(input: RepeatedCall<Result>): Promise<R
         input.throttled?.();
         return { retry: true, after: fault.after, free: true };
       }
+      if (fault.kind === "processing") return { retry: true, after: fault.after, free: true };
       if (fault.kind === "credentials" && !renewed) {
         renewed = true;
         return { retry: input.renew() };

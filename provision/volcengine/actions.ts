@@ -25,7 +25,6 @@ const tags = z.pipe(
   list(z.object({ Key: text, Value: text })),
   z.transform((entries) => new Map(entries.map(({ Key, Value }) => [Key, Value]))),
 );
-const total = z._default(count, 0);
 /** What is said of a change beside its envelope is not needed: what it did is read afterwards. */
 const anything = z.object({});
 
@@ -130,13 +129,13 @@ export const describeVpcAttributes = read("vpc", "DescribeVpcAttributes", vpc);
 export const describeSubnets = read(
   "vpc",
   "DescribeSubnets",
-  z.object({ Subnets: list(subnet), TotalCount: total }),
+  z.object({ Subnets: list(subnet), NextToken: text }),
 );
 export const describeSubnetAttributes = read("vpc", "DescribeSubnetAttributes", subnet);
 export const describeInterfaces = read(
   "vpc",
   "DescribeNetworkInterfaces",
-  z.object({ NetworkInterfaceSets: list(networkInterface), TotalCount: total }),
+  z.object({ NetworkInterfaceSets: list(networkInterface), NextToken: text }),
 );
 export const describeInterface = read(
   "vpc",

@@ -55,7 +55,7 @@ const table: FaultTable = [
   {
     kind: "limit",
     words: /^QuotaExceeded\.EniSecurityGroup /,
-    hint: "name fewer groups with --security-group",
+    hint: "the security group has reached its quota of interfaces: name another with --security-group, or ask for a higher quota",
   },
   {
     kind: "limit",
@@ -83,6 +83,11 @@ const table: FaultTable = [
     words:
       /^(SignatureDoesNotMatch|InvalidAccessKey|InvalidSecretToken|InvalidSecurityToken|InvalidCredential|InvalidAuthorization|ExpiredToken)/,
     hint: ({ source }) => `check the credentials from ${source}; temporary ones may have expired`,
+  },
+  {
+    kind: "processing",
+    words: /^IdempotentProcessing/,
+    hint: "the cloud is still working on this request; run the command again",
   },
   { kind: "token-reused", words: /^IdempotentParameterMismatch/, hint: "run the command again" },
   {

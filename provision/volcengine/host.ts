@@ -45,7 +45,7 @@ export function openHost(root = ""): Host {
       await runIp(["link", "set", "dev", link.name, "up"], signal);
     },
     async write(path, text) {
-      await mkdir(dirname(at(path)), { recursive: true });
+      await mkdir(dirname(at(path)), { recursive: true, mode: 0o755 });
       await replaceFile(at(path), text, MODE);
     },
     remove: (path) => rm(at(path), { force: true }),

@@ -11,9 +11,9 @@ import type { Host } from "./host.ts";
 import { keepAway, macOf } from "./keep-away.ts";
 import { insist, isTaken, lookAtInterface } from "./look.ts";
 import { makeAnew } from "./make-anew.ts";
-import { interfaceName } from "./names.ts";
+import { safeName } from "./names.ts";
 import { interfacesBy } from "./network.ts";
-import { isTagged, tagsFor } from "./observed.ts";
+import { isTagged } from "./observed.ts";
 import { ASSIGN, ATTACH, CREATE } from "./patience.ts";
 import { attachedNow, deleteUnattached } from "./remove-interface.ts";
 import { type WorkOf, stepId } from "./step-work.ts";
@@ -27,20 +27,19 @@ const short = ({ message, hint }: CallFault): StepOutcome => ({
 
 export async function makeInterface(
   api: Api,
-  { slot, nodeName, groups, addresses, ...work }: WorkOf<"create-eni">,
+  { name, tags, nodeName, groups, addresses, ...work }: WorkOf<"create-eni">,
   run: Run,
 ): Promise<StepOutcome> {
   const SubnetId = work.subnetID ?? notedID(run, stepId("create-subnet"), "subnetID");
-  const name = interfaceName(nodeName, slot);
   const wanted = {
     SubnetId,
     SecurityGroupIds: groups,
     NetworkInterfaceName: name,
-    Description: `guests of node ${nodeName}, made by cocoon-net`,
+    Description: `guests of node ${safeName(nodeName)}, made by cocoon-net`,
     // 0 is refused.
     SecondaryPrivateIpAddressCount: addresses || undefined,
     PortSecurityEnabled: false,
-    Tags: tagsFor(nodeName, run.identity.instance),
+    Tags: tags,
   };
   try {
     const { id, observed } = await makeAnew({

@@ -11,8 +11,6 @@ import {
 import type { Api } from "./api.ts";
 import { insist, isTaken, lookAtSubnet } from "./look.ts";
 import { type Shown, makeAnew, untilShown, vanished } from "./make-anew.ts";
-import { subnetName } from "./names.ts";
-import { tagsFor } from "./observed.ts";
 import { DELETE_SUBNET, SUBNET } from "./patience.ts";
 import type { WorkOf } from "./step-work.ts";
 
@@ -27,15 +25,15 @@ const shown = (api: Api, run: Run): Shown<{ readonly status: string }> => ({
 
 export async function makeSubnet(
   api: Api,
-  { vpc, zone, cidr, nodeName }: WorkOf<"create-subnet">,
+  { vpc, zone, cidr, name, tags }: WorkOf<"create-subnet">,
   run: Run,
 ): Promise<StepOutcome> {
   const wanted = {
     VpcId: vpc,
     ZoneId: zone,
     CidrBlock: cidr,
-    SubnetName: subnetName(nodeName),
-    Tags: tagsFor(nodeName, run.identity.instance),
+    SubnetName: name,
+    Tags: tags,
   };
   const { id } = await makeAnew({
     ...shown(api, run),
@@ -77,7 +75,7 @@ export const removeSubnet = (
       if (observed === undefined) return { kind: "done", notes: {} };
       // What lists still show inside is no longer there.
       if (taken) return "unchanged";
-      const filter = { SubnetId, PageSize: 10 };
+      const filter = { SubnetId, MaxResults: 10 };
       const { NetworkInterfaceSets: inside } = await api.call(
         describeInterfaces,
         filter,
@@ -99,13 +97,13 @@ export async function openIngress(
   run: Run,
 ): Promise<StepOutcome> {
   const rule = { Protocol: "all", PortStart: -1, PortEnd: -1, CidrIp, Policy: "accept" };
-  const about = { SecurityGroupId, Description: "cocoon-net: guests", ClientToken: run.token };
+  const about = { SecurityGroupId, Description: "guests of cocoon-net", ClientToken: run.token };
   // Teardown tells of the rule, whether this run learned that it was made or not.
   await run.note({ group: SecurityGroupId, cidr: CidrIp });
   try {
     await api.call(authorizeIngress, { ...rule, ...about }, run.signal);
   } catch (thrown) {
-    // The code for a rule that is there already is not published: what counts is whether it is there.
+    // InvalidSecurityRule.Conflict does not say whether the existing rule accepts or drops.
     const filter = { SecurityGroupId, Direction: "ingress" };
     const { Permissions } = await api.call(describeSecurityGroup, filter, run.signal);
     const there = Permissions.some(

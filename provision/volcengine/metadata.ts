@@ -1,25 +1,29 @@
 // Volcengine's metadata server: who this instance is, by the documented paths and by the older ones, and its role's keys.
 
 import * as z from "zod/mini";
+import { type Ip, parseIp } from "#core/address/address.ts";
 import type { NodeIdentity } from "#state/provisioning-journal.ts";
 import { jsonOf } from "#provision/answer.ts";
 import { failure } from "#provision/errors.ts";
 import { MetadataServer } from "#provision/metadata-server.ts";
 import { plainRequest } from "#provision/plain-http.ts";
 import type { Timing } from "#provision/retry.ts";
-import type { Credentials } from "./credentials.ts";
+import type { Credentials } from "./keys.ts";
 
 export const METADATA_ENDPOINT = "http://100.96.0.96";
 const TOKEN_HEADER = "X-volc-ecs-metadata-token";
 const TOKEN_SECONDS = "21600";
 const MAX_TOKEN_BYTES = 4_096;
+const MACS = "/latest/network/interfaces/macs";
 const ROLES = "/volcstack/latest/iam/security_credentials";
 
 export interface Metadata {
   /** This instance; `undefined` when nothing here answers as this cloud does. */
   identity(signal: AbortSignal): Promise<NodeIdentity | undefined>;
   /** Temporary credentials of the role that the instance has; `undefined`: it has none. */
-  role(signal: AbortSignal): Promise<Credentials | undefined>;
+  role(signal: AbortSignal, name?: string): Promise<Credentials | undefined>;
+  /** The secondary addresses of the secondary interfaces. Empty where no metadata lists them. */
+  addresses(signal: AbortSignal): Promise<readonly Ip[]>;
 }
 
 /** Documented names under /latest, older ones under /latest/meta-data. */
@@ -33,7 +37,7 @@ const paths = {
 
 /** 100.96.0.0/11 is shared address space (RFC 6598): others may answer there, but not like this. */
 const instanceId = /^i-[a-z0-9]{4,64}$/;
-const shortName = /^([a-z0-9][a-z0-9.-]{0,63})?$/i;
+const shortName = /^([a-z0-9][a-z0-9._-]{0,63})?$/i;
 
 const keys = z.object({
   AccessKeyId: z.string().check(z.minLength(1)),
@@ -66,11 +70,13 @@ export function openMetadata(base: string, timing: Timing, callDeadline = Infini
     async identity(signal) {
       const instance = await server.detect(paths.instance, instanceId, signal);
       if (instance === undefined) return undefined;
-      const [zone = "", region = "", vpc = "", instanceType = ""] = await Promise.all(
+      const [zoneName = "", region = "", vpc = "", instanceType = ""] = await Promise.all(
         [paths.zone, paths.region, paths.vpc, paths.instanceType].map((names) =>
           server.read(names, signal, shortName),
         ),
       );
+      // The metadata may spell cn-beijing-a as cn-beijing_a.
+      const zone = zoneName.replaceAll("_", "-");
       // Zones are named after their region: cn-beijing-a.
       return {
         instance,
@@ -80,7 +86,23 @@ export function openMetadata(base: string, timing: Timing, callDeadline = Infini
         instanceType,
       };
     },
-    role: (signal) => roleOf(server, signal),
+    role: (signal, name = "") => roleOf(server, name, signal),
+    async addresses(signal) {
+      if ((await server.detect(paths.instance, instanceId, signal)) === undefined) return [];
+      const words = async (...items: readonly string[]): Promise<readonly string[]> =>
+        (await server.read(items, signal))?.match(/[\w.:]+/g) ?? [];
+      const [primary] = await words("/latest/mac");
+      const ips: Ip[] = [];
+      for (const mac of (await words(MACS)).filter((one) => one !== primary)) {
+        const [own] = await words(`${MACS}/${mac}/primary_ip_address`);
+        const all = await words(
+          `${MACS}/${mac}/private_ipv4s`,
+          `${MACS}/${mac}/private_ip_addresses`,
+        );
+        for (const ip of all.map(parseIp)) if (ip !== undefined && ip !== own) ips.push(ip);
+      }
+      return ips;
+    },
   };
 }
 
@@ -94,9 +116,10 @@ async function tokenOf(base: string, signal: AbortSignal): Promise<string> {
 
 async function roleOf(
   server: MetadataServer,
+  wanted: string,
   signal: AbortSignal,
 ): Promise<Credentials | undefined> {
-  const listed = (await server.read([`${ROLES}?type=user&format=json`], signal)) ?? "";
+  const listed = wanted || (await server.read([`${ROLES}?type=user&format=json`], signal)) || "";
   // A JSON list, or one name per line.
   const { data = listed.split(/\s+/) } = z.array(z.string()).safeParse(jsonOf(listed));
   const name = data.find((one) => /^[\w.@-]{1,128}$/.test(one));

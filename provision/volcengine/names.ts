@@ -7,7 +7,7 @@ const MAX_NODE_NAME = 100;
 const DIGEST_LENGTH = 8;
 
 /** The node's name as it may stand in a name there; what had to be changed is told apart by a digest. */
-function safeName(nodeName: string): string {
+export function safeName(nodeName: string): string {
   if (/^[A-Za-z0-9._-]+$/.test(nodeName) && nodeName.length <= MAX_NODE_NAME) return nodeName;
   const digest = createHash("sha256").update(nodeName).digest("hex").slice(0, DIGEST_LENGTH);
   const kept = nodeName.replaceAll(/[^A-Za-z0-9._-]/g, "-");

@@ -54,12 +54,8 @@ async function readSubnets(
   signal: AbortSignal,
 ): Promise<readonly ObservedSubnet[]> {
   const found = await pages<SubnetAnswer>(async (page) => {
-    const { Subnets, TotalCount } = await api.call(
-      describeSubnets,
-      { VpcId: vpc, ...page },
-      signal,
-    );
-    return { entries: Subnets, total: TotalCount };
+    const { Subnets, NextToken } = await api.call(describeSubnets, { VpcId: vpc, ...page }, signal);
+    return { entries: Subnets, next: NextToken };
   });
   return found.flatMap(subnetOf);
 }
@@ -100,20 +96,22 @@ export async function interfacesBy(
 ): Promise<readonly ObservedInterface[]> {
   const entries = await pages<InterfaceAnswer>(async (page) => {
     const answer = await api.call(describeInterfaces, { ...filter, ...page }, signal);
-    return { entries: answer.NetworkInterfaceSets, total: answer.TotalCount };
+    return { entries: answer.NetworkInterfaceSets, next: answer.NextToken };
   });
   return entries.map(interfaceOf);
 }
 
 /** All pages of a list, in the order of the cloud. */
 async function pages<Entry>(
-  read: (page: Parameters) => Promise<{ entries: readonly Entry[]; total: number }>,
+  read: (page: Parameters) => Promise<{ entries: readonly Entry[]; next: string }>,
 ): Promise<readonly Entry[]> {
   const all: Entry[] = [];
+  let NextToken = "";
   for (let page = 1; page <= MAX_PAGES; page++) {
-    const { entries, total } = await read({ PageNumber: page, PageSize: PAGE_SIZE });
+    const { entries, next } = await read({ NextToken, MaxResults: PAGE_SIZE });
     all.push(...entries);
-    if (entries.length === 0 || all.length >= total) return all;
+    if (next === "") return all;
+    NextToken = next;
   }
   throw failure(
     "cloud-conflict",

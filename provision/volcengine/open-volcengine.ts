@@ -59,7 +59,7 @@ export function openVolcengine(options: VolcengineOptions): VolcengineCloud {
       credentials: openCredentials({
         environment,
         home,
-        role: (signal) => metadata.role(signal),
+        role: (signal, name) => metadata.role(signal, name),
         timing,
       }),
       timing,
@@ -71,6 +71,7 @@ export function openVolcengine(options: VolcengineOptions): VolcengineCloud {
     calls,
     access: {
       detect: (signal) => metadata.identity(signal),
+      routedAddresses: (signal) => metadata.addresses(signal),
       async observe(scope, signal) {
         const { region, warnings } = regionOf(scope, environment);
         api ??= openApi(region);

@@ -3,7 +3,7 @@
 import { keepStep } from "#provision/plan.ts";
 import { missingFiles } from "./keep-away.ts";
 import { interfaceName } from "./names.ts";
-import type { ObservedInterface, VolcengineObserved } from "./observed.ts";
+import { type ObservedInterface, type VolcengineObserved, tagsFor } from "./observed.ts";
 import { type VolcengineStep, stepOf } from "./step-work.ts";
 
 export interface SlotGoal {
@@ -38,14 +38,14 @@ export function planSlot(goal: SlotGoal, observed: VolcengineObserved): readonly
   } as const;
   return [
     ...(found === undefined ? [creation(goal, observed, name)] : presence(goal, found, observed)),
-    ...(isAttached ? [] : [stepOf(slot, attaching, { kind: "attach-eni", ...about })]),
+    ...(isAttached ? [] : [stepOf(slot, attaching, { kind: "attach-eni", ...about, instance })]),
     ...(isReady ? [] : [stepOf(slot, preparing, { kind: "link", ...about })]),
   ];
 }
 
 function creation(
   { slot, addresses, subnetID }: SlotGoal,
-  { groups: observed, nodeName }: VolcengineObserved,
+  { groups: observed, nodeName, instance }: VolcengineObserved,
   name: string,
 ): VolcengineStep {
   const groups = observed.map(({ id }) => id);
@@ -53,7 +53,16 @@ function creation(
   return stepOf(
     slot,
     { action: "make", target: `interface ${name}`, detail },
-    { kind: "create-eni", slot, nodeName, subnetID, groups, addresses },
+    {
+      kind: "create-eni",
+      slot,
+      nodeName,
+      subnetID,
+      groups,
+      addresses,
+      name,
+      tags: tagsFor(nodeName, instance),
+    },
   );
 }
 

@@ -13,6 +13,7 @@ import {
   type VolcengineObserved,
   isTagged,
   sameBlock,
+  tagsFor,
 } from "./observed.ts";
 import { refuseShared } from "./shared-subnet.ts";
 import { type VolcengineStep, stepOf } from "./step-work.ts";
@@ -73,12 +74,21 @@ function planCreation(goal: Goal, observed: VolcengineObserved, cidr: string): V
       `${cidr} overlaps with subnet ${other.id} ${formatPrefix(other.block)}${ownerOf(other)}`,
       "give a --subnet that no other subnet of the VPC touches",
     );
-  const { nodeName } = observed;
-  const detail = `in ${vpc.id}, zone ${zone}, named ${subnetName(nodeName)}`;
+  const { nodeName, instance } = observed;
+  const name = subnetName(nodeName);
+  const detail = `in ${vpc.id}, zone ${zone}, named ${name}`;
   return stepOf(
     "",
     { action: "make", target: `subnet ${cidr}`, detail },
-    { kind: "create-subnet", vpc: vpc.id, zone, cidr, nodeName },
+    {
+      kind: "create-subnet",
+      vpc: vpc.id,
+      zone,
+      cidr,
+      nodeName,
+      name,
+      tags: tagsFor(nodeName, instance),
+    },
   );
 }
 
@@ -118,7 +128,13 @@ export function checkOfSubnet(
     stepOf(
       subnet.id,
       { action: "check", target: `subnet ${cidr}`, detail },
-      { kind: "check-subnet", subnetID: subnet.id, cidr, nodeName: observed.nodeName },
+      {
+        kind: "check-subnet",
+        subnetID: subnet.id,
+        cidr,
+        nodeName: observed.nodeName,
+        instance: observed.instance,
+      },
     ),
   ];
 }

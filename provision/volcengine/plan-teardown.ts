@@ -106,7 +106,7 @@ function interfaceRemoval(one: ObservedInterface): readonly VolcengineStep[] {
   if (instance === "") return [deletion];
   const detail = `${eniID} from ${instance}`;
   const detaching = { action: "detach", target, detail } as const;
-  return [stepOf(eniID, detaching, { kind: "detach-eni", eniID }), deletion];
+  return [stepOf(eniID, detaching, { kind: "detach-eni", eniID, instance }), deletion];
 }
 
 function fileRemoval(path: string): VolcengineStep {

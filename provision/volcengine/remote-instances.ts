@@ -18,7 +18,7 @@ export function remoteInstances(open: (machine: RemoteMachine) => Promise<Api>):
     const wanted = { InstanceIds: [identity.instance] };
     const { Instances } = await api.call(describeInstances, wanted, signal);
     const found = Instances.find(({ InstanceId }) => InstanceId === identity.instance);
-    if (found === undefined) return "absent";
+    if (found === undefined) return (await isGone(api, identity, signal)) ? "absent" : "running";
     return found.Status === "STOPPED" ? "stopped" : "running";
   }
   async function interfacesOf(api: Api, { eniIDs }: RemoteMachine, signal: AbortSignal) {
@@ -47,7 +47,7 @@ export function remoteInstances(open: (machine: RemoteMachine) => Promise<Api>):
       const api = await open(machine);
       const run = unrecordedRun(machine.identity, signal);
       for (const { id: eniID, instance } of await interfacesOf(api, machine, signal)) {
-        if (instance !== "") await detach(api, { kind: "detach-eni", eniID }, run);
+        if (instance !== "") await detach(api, { kind: "detach-eni", eniID, instance }, run);
         await remove(api, { kind: "delete-eni", eniID }, run);
       }
       if (await isMadeByUs(api, machine, signal))
@@ -70,11 +70,30 @@ export function remoteInstances(open: (machine: RemoteMachine) => Promise<Api>):
         // Guests wait for them: all at once, at the pace that the API allows.
         const attached = await attachedOf(api, machine, signal);
         await Promise.all(
-          attached.map(({ id: eniID }) => detach(api, { kind: "detach-eni", eniID }, run)),
+          attached.map(({ id: eniID, instance }) =>
+            detach(api, { kind: "detach-eni", eniID, instance }, run),
+          ),
         );
       },
     },
   };
+}
+
+/** Lists omit what the credentials cannot see, so an unlisted instance may still run. Throws `cloud-denied`. */
+async function isGone(
+  api: Api,
+  { instance, vpc = "" }: RemoteMachine["identity"],
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { Instances } = await api.call(describeInstances, { VpcId: vpc }, signal);
+  if (!Instances.some(({ VpcId }) => VpcId === vpc))
+    throw failure(
+      "cloud-denied",
+      `cannot confirm that instance ${instance} is gone: these credentials see no instance in its VPC ${vpc}`,
+      "use credentials of the account and project that own the cluster's instances",
+    );
+  const attached = await interfacesBy(api, { InstanceId: instance }, signal);
+  return !attached.some(({ status }) => status === "InUse");
 }
 
 export const staysInSubnet = (what: string): Error =>

@@ -1,6 +1,7 @@
 // What the steps of this cloud do, as data: all that making one needs, the calls it makes, and the ID it has in the journal.
 
 import type { CloudStep, StepAction } from "#provision/plan.ts";
+import type { Parameters } from "./api.ts";
 
 /** About the interface of a slot; ID and MAC are absent while it is to be made. */
 interface Slot {
@@ -9,15 +10,25 @@ interface Slot {
   readonly mac: string | undefined;
 }
 
+/** A resource that a step creates. */
+interface Named {
+  readonly name: string;
+  readonly tags: readonly Parameters[];
+}
+
+interface OnInstance {
+  readonly instance: string;
+}
+
 interface Works {
-  readonly "create-subnet": {
+  readonly "create-subnet": Named & {
     readonly vpc: string;
     readonly zone: string;
     readonly cidr: string;
     readonly nodeName: string;
   };
   readonly "wait-subnet": { readonly subnetID: string };
-  readonly "check-subnet": {
+  readonly "check-subnet": OnInstance & {
     readonly subnetID: string;
     readonly cidr: string;
     readonly nodeName: string;
@@ -30,7 +41,7 @@ interface Works {
     readonly subnetID: string | undefined;
   };
   readonly "authorize-ingress": { readonly group: string; readonly cidr: string };
-  readonly "create-eni": {
+  readonly "create-eni": Named & {
     readonly slot: number;
     readonly nodeName: string;
     /** Absent: the one that `create-subnet` makes. */
@@ -39,9 +50,9 @@ interface Works {
     readonly addresses: number;
   };
   readonly assign: { readonly slot: number; readonly eniID: string; readonly addresses: number };
-  readonly "attach-eni": Slot;
+  readonly "attach-eni": Slot & OnInstance;
   readonly link: Slot;
-  readonly "detach-eni": { readonly eniID: string };
+  readonly "detach-eni": OnInstance & { readonly eniID: string };
   readonly "delete-eni": { readonly eniID: string };
   readonly "remove-file": { readonly path: string };
   readonly "delete-subnet": { readonly subnetID: string };

@@ -2,10 +2,16 @@
 
 import { failure } from "#provision/errors.ts";
 import { retryAfterOf } from "#provision/answer.ts";
-import type { Credentials } from "./credentials.ts";
+import type { Credentials } from "./keys.ts";
 
-/** Of the gateway that serves every region; the region is in the signature's scope. */
-const DEFAULT_ENDPOINT = "https://open.volcengineapi.com";
+/** The common gateway serves all other regions; the region is in the signature's scope. */
+const REGIONS_WITH_OWN_HOSTS: readonly string[] = [
+  "ap-southeast-2",
+  "ap-southeast-3",
+  "cn-beijing-autodriving",
+  "cn-shanghai-autodriving",
+  "cn-beijing-selfdrive",
+];
 /** The largest real answer (100 interfaces with 50 addresses each) has about 1 MB. */
 const MAX_ANSWER_BYTES = 4 * 1_024 * 1_024;
 
@@ -35,10 +41,11 @@ export type Send = (request: Request) => Promise<Answer>;
 
 /** Loads the client: only commands that really call the cloud pay for it. */
 export async function openTransport(endpoint: string | undefined): Promise<Send> {
-  const { protocol, host } = endpointOf(endpoint ?? DEFAULT_ENDPOINT);
+  const named = endpoint ? endpointOf(endpoint) : undefined;
   const Client = clientOf((await import("@volcengine/openapi/lib/base/service.js")).default);
   return async ({ service, action, region, parameters, credentials, signal }) => {
     const { accessKeyId, secretKey, sessionToken } = credentials;
+    const { protocol, host } = named ?? endpointOf(defaultEndpoint(service, region));
     const caller = new Client({
       serviceName: service,
       defaultVersion: VERSION,
@@ -72,6 +79,9 @@ export async function openTransport(endpoint: string | undefined): Promise<Send>
     return { status, retryAfter, text: typeof body === "string" ? body : "" };
   };
 }
+
+export const defaultEndpoint = (service: ServiceName, region: string): string =>
+  `${REGIONS_WITH_OWN_HOSTS.includes(region) ? `${service}.${region}` : "open"}.volcengineapi.com`;
 
 type Client = (typeof import("@volcengine/openapi/lib/base/service.js"))["default"];
 

@@ -47,7 +47,10 @@ export function parametersOf(
 
 /** What each client token was used for, and what came of it. */
 export class Replays {
-  readonly #results = new Map<string, { readonly asked: string; readonly result: object }>();
+  readonly #results = new Map<
+    string,
+    { readonly asked: string; readonly result: object; repeats: number }
+  >();
 
   /** Serves the call, or repeats what was answered to the same call with the same token. Refusals are not kept. */
   serve(name: string, action: Action, call: Call): object {
@@ -68,11 +71,13 @@ export class Replays {
           "IdempotentParameterMismatch",
           `The request uses the same ClientToken ${token} as a previous, but non-identical request.`,
         );
+      if (before.repeats++ < call.settings.processingRepeats)
+        throw new VolcengineError("IdempotentProcessing", "The first request is still running.");
       return before.result;
     }
     const result = action.serve(call);
     if (this.#results.size >= MAX_TOKENS) this.#results.clear();
-    this.#results.set(key, { asked, result });
+    this.#results.set(key, { asked, result, repeats: 0 });
     return result;
   }
 }

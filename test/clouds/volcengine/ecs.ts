@@ -44,6 +44,7 @@ const describeInstances: Action = {
     const found = [...call.region.instances.values()].filter(
       (instance) =>
         instance.account === call.account &&
+        !call.settings.unlistedInstances.includes(instance.id) &&
         (ids.length === 0 || ids.includes(instance.id)) &&
         is("InstanceName", instance.name) &&
         is("VpcId", instance.vpcId) &&

@@ -27,7 +27,7 @@ describe("AssignPrivateIpAddresses", () => {
       { "PrivateIpAddress.1": "172.20.99.9" },
       "InvalidPrivateIp.Malformed",
     ],
-    ["an address in use", { "PrivateIpAddress.1": "172.20.1.10" }, "InvalidPrivateIp.InUse"],
+    ["an address in use", { "PrivateIpAddress.1": "172.20.1.10" }, "InvalidIpAddress.InUse"],
     ["more than the type allows", { [COUNT]: "21" }, "LimitExceeded.PrivateIpsPerEni"],
   ])("refuses %s", async (_, query, code) => {
     await using cloud = await openFake();

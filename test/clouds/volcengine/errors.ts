@@ -4,7 +4,6 @@ import type { Answer } from "#test/clouds/shared/http-server.ts";
 
 /**
  * HTTP status by code. Gateway codes carry their published CodeN, product codes none that is published.
- * Spelling is not published for those marked so; a caller must not depend on it.
  */
 const known = {
   // Gateway.
@@ -26,15 +25,17 @@ const known = {
   // Product.
   InvalidParameter: { status: 400, codeN: 0 },
   IdempotentParameterMismatch: { status: 400, codeN: 0 },
+  IdempotentProcessing: { status: 412, codeN: 0 },
+  "InvalidDescription.Malformed": { status: 400, codeN: 0 },
   Forbidden: { status: 403, codeN: 0 },
   "InvalidVpc.NotFound": { status: 404, codeN: 0 },
   "InvalidVpc.InvalidStatus": { status: 400, codeN: 0 },
-  "InvalidZone.NotFound": { status: 404, codeN: 0 },
+  "InvalidZoneId.NotFound": { status: 404, codeN: 0 },
   "InvalidSubnet.NotFound": { status: 404, codeN: 0 },
   "InvalidSubnet.InvalidStatus": { status: 400, codeN: 0 },
   "InvalidSubnet.InUse": { status: 400, codeN: 0 },
   "InvalidCidrBlock.Malformed": { status: 400, codeN: 0 },
-  "InvalidCidrBlock.Conflict": { status: 400, codeN: 0 },
+  "InvalidSubnetCidr.Conflict": { status: 400, codeN: 0 },
   "InvalidEniId.NotFound": { status: 404, codeN: 0 },
   "InvalidEni.InvalidStatus": { status: 400, codeN: 0 },
   "InvalidEni.InstanceMismatch": { status: 400, codeN: 0 },
@@ -43,12 +44,10 @@ const known = {
   "InvalidInstance.NotFound": { status: 404, codeN: 0 },
   "InvalidInstance.InvalidStatus": { status: 400, codeN: 0 },
   "InvalidPrivateIp.Malformed": { status: 400, codeN: 0 },
-  // Spelling not published.
-  "InvalidPrivateIp.InUse": { status: 400, codeN: 0 },
+  "InvalidIpAddress.InUse": { status: 400, codeN: 0 },
   InsufficientIpInSubnet: { status: 400, codeN: 0 },
   "InvalidSecurityGroup.NotFound": { status: 404, codeN: 0 },
-  // Spelling not published.
-  "InvalidSecurityGroupRule.Duplicate": { status: 400, codeN: 0 },
+  "InvalidSecurityRule.Conflict": { status: 400, codeN: 0 },
   "LimitExceeded.EnisPerInstance": { status: 400, codeN: 0 },
   "LimitExceeded.PrivateIpsPerEni": { status: 400, codeN: 0 },
   "QuotaExceeded.Eni": { status: 400, codeN: 0 },

@@ -205,7 +205,7 @@ function instanceItem(
     uuid: instance.id.slice(2),
     mac: primary?.mac,
     region_id: region.id,
-    availability_zone: instance.zoneId,
+    availability_zone: instance.zoneId.replace(/-(?=[a-z]$)/, "_"),
     vpc_id: instance.vpcId,
     vpc_cidr_block: region.vpcs.get(instance.vpcId)?.cidr,
     eip_address: "",

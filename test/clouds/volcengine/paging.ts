@@ -40,7 +40,7 @@ export function pageOf<Entry>(all: readonly Entry[], parameters: Parameters): Pa
     if (number < 1) throw new VolcengineError("InvalidParameter", "PageNumber begins with 1.");
     return {
       entries: all.slice((number - 1) * size, number * size),
-      fields: { PageNumber: number, PageSize: size, TotalCount: all.length },
+      fields: { PageNumber: number, PageSize: size },
     };
   }
   const most = within("MaxResults", parameters.count("MaxResults") ?? DEFAULT_PAGE);
@@ -48,7 +48,7 @@ export function pageOf<Entry>(all: readonly Entry[], parameters: Parameters): Pa
   const next = start + most < all.length ? `${tokenPrefix}${start + most}` : "";
   return {
     entries: all.slice(start, start + most),
-    fields: { NextToken: next, TotalCount: all.length },
+    fields: { NextToken: next },
   };
 }
 

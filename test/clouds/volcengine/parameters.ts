@@ -35,6 +35,8 @@ export class Parameters {
       this.#checkName(name);
       if (value === "" && !mayBeEmpty.has(name) && !/^Tags\.\d+\.Value$/.test(name))
         throw bad(`The specified parameter ${name} is empty.`);
+      if (name === "Description" && !/^[\w\p{Script=Han} ,.=-]{0,255}$/u.test(value))
+        throw new VolcengineError("InvalidDescription.Malformed", "The description is malformed.");
       this.#values.set(name, value);
     }
     for (const [name, kind] of Object.entries(table)) this.#checkKind(name, kind);

@@ -124,7 +124,7 @@ export class Region {
         );
       if (taken.has(ip))
         throw new VolcengineError(
-          "InvalidPrivateIp.InUse",
+          "InvalidIpAddress.InUse",
           `The private IP ${text} is in use or reserved.`,
         );
       taken.add(ip);

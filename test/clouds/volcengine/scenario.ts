@@ -21,6 +21,10 @@ const settings = z.strictObject({
   /** Per account. */
   readRate: rate.default({ perSecond: 4, burst: 7 }),
   writeRate: rate.default({ perSecond: 2, burst: 3 }),
+  /** How many repetitions of a client token find its first request still running. */
+  processingRepeats: z.number().default(0),
+  /** Instances that DescribeInstances omits, as it may for credentials with a narrow scope. */
+  unlistedInstances: z.array(z.string()).default([]),
   /** Errors come with HTTP status 200. */
   errorsAsOk: z.boolean().default(false),
   /** AssignPrivateIpAddresses answers with all secondary addresses, or with the new ones only. */

@@ -44,7 +44,7 @@ describe("AuthorizeSecurityGroupIngress", () => {
     ]);
     expect(await cloud.ask("AuthorizeSecurityGroupIngress", open)).toMatchObject({
       status: 400,
-      code: "InvalidSecurityGroupRule.Duplicate",
+      code: "InvalidSecurityRule.Conflict",
     });
     expect(cloud.fake.audit().changed).toEqual([expect.stringMatching(`^${GROUP}: permissions `)]);
   });

@@ -145,7 +145,7 @@ const authorizeSecurityGroupIngress: Action = {
       ).every((name) => other[name] === rule[name]);
     if (group.permissions.some(same))
       throw new VolcengineError(
-        "InvalidSecurityGroupRule.Duplicate",
+        "InvalidSecurityRule.Conflict",
         `The rule exists in ${group.id} already.`,
       );
     group.permissions.push(rule);

@@ -16,7 +16,7 @@ const subnet = { VpcId: VPC, ZoneId: ZONE, CidrBlock: "172.20.100.0/24" };
 describe("CreateSubnet", () => {
   it.each([
     ["an unknown VPC", { VpcId: "vpc-none" }, 404, "InvalidVpc.NotFound"],
-    ["an unknown zone", { ZoneId: "cn-beijing-z" }, 404, "InvalidZone.NotFound"],
+    ["an unknown zone", { ZoneId: "cn-beijing-z" }, 404, "InvalidZoneId.NotFound"],
     ["a block that is none", { CidrBlock: "172.20.100.0" }, 400, "InvalidCidrBlock.Malformed"],
     ["a block with host bits", { CidrBlock: "172.20.100.1/24" }, 400, "InvalidCidrBlock.Malformed"],
     ["a block outside the VPC", { CidrBlock: "172.21.0.0/24" }, 400, "InvalidCidrBlock.Malformed"],
@@ -26,12 +26,12 @@ describe("CreateSubnet", () => {
       400,
       "InvalidCidrBlock.Malformed",
     ],
-    ["a block that overlaps", { CidrBlock: "172.20.8.0/24" }, 400, "InvalidCidrBlock.Conflict"],
+    ["a block that overlaps", { CidrBlock: "172.20.8.0/24" }, 400, "InvalidSubnetCidr.Conflict"],
     [
       "a block that is a route's target",
       { CidrBlock: "172.20.50.0/24" },
       400,
-      "InvalidCidrBlock.Conflict",
+      "InvalidSubnetCidr.Conflict",
     ],
   ])("refuses %s", async (_, change, status, code) => {
     const scenario = standardScenario({ settings: AT_ONCE });
@@ -126,7 +126,7 @@ describe("a subnet's addresses", () => {
             PrimaryIpAddress: address,
           })
         ).code,
-      ).toBe("InvalidPrivateIp.InUse");
+      ).toBe("InvalidIpAddress.InUse");
     expect(
       (
         await cloud.ask("CreateNetworkInterface", {

@@ -120,12 +120,12 @@ function checkBlock(call: Call, vpc: Vpc, cidr: string): Prefix {
   );
   if (other !== undefined)
     throw new VolcengineError(
-      "InvalidCidrBlock.Conflict",
+      "InvalidSubnetCidr.Conflict",
       `The specified CidrBlock ${cidr} conflicts with ${other.id} ${other.cidr}.`,
     );
   if (vpc.routeTargets.includes(formatPrefix(prefix)))
     throw new VolcengineError(
-      "InvalidCidrBlock.Conflict",
+      "InvalidSubnetCidr.Conflict",
       `The specified CidrBlock ${cidr} is the target of a route entry.`,
     );
   return prefix;
@@ -149,7 +149,7 @@ const createSubnet: Action = {
     const zoneId = parameters.required("ZoneId");
     if (!region.zones.includes(zoneId))
       throw new VolcengineError(
-        "InvalidZone.NotFound",
+        "InvalidZoneId.NotFound",
         `The specified ZoneId ${zoneId} does not exist.`,
       );
     const cidr = parameters.required("CidrBlock");

@@ -47,7 +47,8 @@ describe("the vendor's client", () => {
     const body = await call(cloud, "CreateNetworkInterface", {
       SubnetId: HOST_SUBNET,
       "SecurityGroupIds.1": GROUP,
-      Description: "a b/c+(x)*'!~é",
+      "Tags.1.Key": "note",
+      "Tags.1.Value": "a b/c+(x)*'!~é",
       ...Object.fromEntries(addresses),
     });
     expect(body.Result).toHaveProperty("NetworkInterfaceId");

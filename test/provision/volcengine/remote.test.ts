@@ -36,3 +36,22 @@ it.each([
   await next.init({ subnet: block(SUBNET), poolSize: 40 });
   expect(next.pool()?.ips).toHaveLength(40);
 });
+
+it.each([
+  ["no instance of the VPC", [...NODES], "cloud-denied"],
+  ["its interfaces, but not the instance", [NODES[0]], "running"],
+])("an instance is not gone when the credentials see %s", async (_, unlisted, outcome) => {
+  await using node = await openNode();
+  await node.init({ poolSize: 1 });
+  const { machine = {} } = machineOf(node.pool() ?? expect.unreachable("a pool"));
+  const silent = remoteMachine({ node: "node-1", machine, eniIDs: [], blocks: [SUBNET] });
+  node.fake.settings.unlistedInstances.push(...unlisted);
+  const { remote } = node.open();
+  for (const access of [remote, remote.detaching])
+    expect(
+      await access.look(silent, never).then(
+        ({ state }) => state,
+        ({ code }) => code,
+      ),
+    ).toBe(outcome);
+});

@@ -87,7 +87,7 @@ describe("another machine of this node's name", () => {
     const subnet = [...fake.regionNamed().subnets.values()].find(({ cidr }) => cidr === CIDR);
     if (subnet === undefined) throw new Error("the first init made no subnet");
     subnet.hidden = new Countdown({ polls: 10_000 }, fake.now());
-    await expect(second.init(small)).rejects.toThrow("InvalidCidrBlock.Conflict");
+    await expect(second.init(small)).rejects.toThrow("InvalidSubnetCidr.Conflict");
     delete subnet.hidden;
     const { steps } = await second.teardown();
     expect(steps.find(({ id }) => id === `keep/${subnet.id}`)?.detail).toContain(first.instance);

@@ -1,0 +1,116 @@
+// Reads credentials from the files of Volcengine's command line, its SDKs and the Go version.
+
+import { join } from "node:path";
+import * as z from "zod/mini";
+import { jsonOf } from "#provision/answer.ts";
+import type { Environment } from "#provision/credentials.ts";
+import { failure, reasonOf } from "#provision/errors.ts";
+import { readBounded } from "#state/read-bounded.ts";
+import { type Credentials, keysIn } from "./keys.ts";
+
+/** Keys, or the name of the instance role to use. An empty name means the instance's only role. */
+type FileCredentials = Credentials | { readonly role: string };
+type Parser = (content: string, path: string, profile: string) => FileCredentials | undefined;
+
+const MAX_BYTES = 64 * 1_024;
+/** `sts-expiration` is in seconds below this value, and in milliseconds above it. */
+const SECONDS_BELOW = 100_000_000_000;
+
+const text = z._default(z.string(), "");
+const configFile = z.object({
+  current: text,
+  profiles: z.nullish(z.record(z.string(), z.unknown())),
+  access_key_id: text,
+  secret_access_key: text,
+  session_token: text,
+});
+const profileEntry = z.object({
+  mode: text,
+  "access-key": text,
+  "secret-key": text,
+  "session-token": text,
+  "sts-expiration": z._default(z.number(), 0),
+  "role-name": text,
+});
+const olderSdkFile = z.object({ VOLC_ACCESSKEY: text, VOLC_SECRETKEY: text });
+
+/** The first file that has credentials wins. Throws `invalid-config` for a file that cannot be used. */
+export async function readCredentialFiles(
+  environment: Environment,
+  home: string,
+): Promise<FileCredentials | undefined> {
+  const files: readonly (readonly [string, Parser])[] = [
+    [
+      environment["VOLCENGINE_CLI_CONFIG_FILE"] || join(home, ".volcengine/config.json"),
+      parseConfig,
+    ],
+    [join(home, ".volcengine/credentials"), parseIni],
+    [join(home, ".volc/config"), parseOlderSdk],
+  ];
+  for (const [path, parse] of files) {
+    const content = await readBounded(path, MAX_BYTES).catch((thrown: unknown) => {
+      throw unusable(path, reasonOf(thrown));
+    });
+    if (content === undefined) continue;
+    const found = parse(content, path, environment["VOLCENGINE_PROFILE"] ?? "");
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}
+
+/** The Go version's flat keys, or a profile of `ve configure`. */
+function parseConfig(content: string, path: string, wanted: string): FileCredentials | undefined {
+  const { current, profiles, ...flat } = checked(configFile, jsonOf(content), path);
+  const flatKeys = keysIn(flat, ["access_key_id", "secret_access_key", "session_token"], path);
+  const name = wanted || (flatKeys === undefined ? current : "");
+  if (name === "" || !profiles) return flatKeys;
+  if (!Object.hasOwn(profiles, name))
+    throw unusable(path, `it has no profile ${name}`, "name another with VOLCENGINE_PROFILE");
+  const { "sts-expiration": expiry, ...profile } = checked(profileEntry, profiles[name], path);
+  const mode = profile.mode.toLowerCase();
+  if (mode === "ecsrole") return { role: profile["role-name"] };
+  if (!["", "ak", "sts"].includes(mode))
+    throw unusable(
+      path,
+      `profile ${name} has the unsupported mode ${profile.mode}`,
+      "use a profile of mode ak, sts or ecsrole",
+    );
+  const keys = keysIn(
+    profile,
+    ["access-key", "secret-key", "session-token"],
+    `${path}, profile ${name}`,
+  );
+  if (keys === undefined || expiry === 0) return keys;
+  return { ...keys, expires: expiry < SECONDS_BELOW ? expiry * 1_000 : expiry };
+}
+
+/** The wanted section if the file has it, else `[default]`. */
+function parseIni(content: string, path: string, wanted: string): Credentials | undefined {
+  const sections = new Map<string, Record<string, string>>();
+  let section = "default";
+  for (const line of content.split("\n")) {
+    section = /^\s*\[([^\]]*)\]/.exec(line)?.[1]?.trim() ?? section;
+    const [, key, value = ""] = /^\s*(\w+)\s*=\s*["']?([^\s"']*)/.exec(line) ?? [];
+    if (key !== undefined)
+      sections.set(section, { ...sections.get(section), [key.toLowerCase()]: value });
+  }
+  return keysIn(
+    sections.get(wanted) ?? sections.get("default") ?? {},
+    ["volcengine_access_key_id", "volcengine_secret_access_key", "volcengine_session_token"],
+    path,
+  );
+}
+
+const parseOlderSdk: Parser = (content, path) =>
+  keysIn(checked(olderSdkFile, jsonOf(content), path), ["VOLC_ACCESSKEY", "VOLC_SECRETKEY"], path);
+
+/** The error names the key and never quotes the file, which holds secrets. */
+function checked<Output>(schema: z.ZodMiniType<Output>, json: unknown, path: string): Output {
+  const result = schema.safeParse(json);
+  if (result.success) return result.data;
+  const key = result.error.issues[0]?.path.join(".") || "its content";
+  throw unusable(path, `${key} has the wrong type, or it is no JSON`);
+}
+
+const unusable = (path: string, reason: string, hint = "correct the file"): Error =>
+  failure("invalid-config", `cannot use the credentials in ${path}: ${reason}`, hint);
