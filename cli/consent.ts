@@ -5,7 +5,7 @@ import type { Context } from "./context.ts";
 
 /** The flag of init and adopt, and what they ask where a person can answer. */
 export const YES = "do not ask before the pool loses addresses, or its name or gateway changes";
-export const LOSING = "Whoever is on this node may lose the network by that. Go on?";
+export const LOSING = "Pods and VMs on this node may lose their network. Continue?";
 
 /** Holders of addresses that are named. */
 export const SHOWN = 16;

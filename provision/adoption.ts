@@ -1,19 +1,11 @@
 // Taking a node over as it is: a pool from flags and from what the machine shows, without any cloud call.
 
 import { capabilitiesOf } from "#core/platforms.ts";
-import type { Ip } from "#core/address/address.ts";
-import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
+import { formatPrefix } from "#core/address/prefix.ts";
+import { type AddressSources, adoptedAddresses } from "./adopted-addresses.ts";
 import { type PoolRequest, settingsOf } from "./goal.ts";
 import type { LocalFacts } from "./local-facts.ts";
-import {
-  LISTED_LIMIT,
-  addressesOf,
-  gatewayOf,
-  refuse,
-  refuseOverlap,
-  subnetOf,
-  usableAddresses,
-} from "./node-subnet.ts";
+import { LISTED_LIMIT, gatewayOf, refuse, refuseOverlap, subnetOf } from "./node-subnet.ts";
 import { withRecorded } from "./recorded-choices.ts";
 import { newProvisioning, provisioningOf, withProvisioning } from "#state/provisioning-journal.ts";
 import { type PoolFile, blankPool, formatPoolFile } from "#state/pool-file.ts";
@@ -24,9 +16,7 @@ export interface AdoptionRequest extends PoolRequest {
   readonly manageIptables: boolean;
 }
 
-export interface AdoptionFacts extends LocalFacts {
-  readonly existing: PoolFile | undefined;
-}
+export type AdoptionFacts = LocalFacts & AddressSources;
 
 export interface AdoptionPlan {
   readonly pool: PoolFile;
@@ -35,8 +25,6 @@ export interface AdoptionPlan {
   readonly warnings: readonly string[];
 }
 
-/** Addresses of an adopted node of a cloud, as in the Go version; a smaller subnet gives fewer. */
-const CLOUD_POOL_SIZE = 253;
 /** Names that udev and the kernel give to network cards. */
 const cardName = /^(eth|en)[a-z0-9]+$/;
 
@@ -59,7 +47,13 @@ export function planAdoption(
   const gateway = gatewayOf(subnet, request.gateway ?? existing?.gateway);
   refuseOverlap(subnet, request.bridge, facts.addresses);
   const cloud = request.platform !== "local";
-  const { ips, size } = pooledAddresses(request, existing, subnet, gateway);
+  const { platform, poolSize } = request;
+  if (poolSize === "auto")
+    throw refuse(
+      "--pool-size auto is for nodes whose addresses cocoon-net init obtains from a cloud",
+      "give a number, or leave --pool-size out",
+    );
+  const { ips, size, warnings } = adoptedAddresses({ platform, poolSize, subnet, gateway }, facts);
   if (cloud && ips === undefined)
     throw refuse(
       `--pool-size ${size} is more than the ${LISTED_LIMIT} addresses that a cloud's pool lists`,
@@ -85,32 +79,11 @@ export function planAdoption(
   };
   return {
     size,
-    warnings: warningsOf(request, pool),
+    warnings: [...warningsOf(request, pool), ...warnings],
     pool: cloud
       ? withProvisioning(pool, provisioningOf(existing) ?? newProvisioning("adopted"))
       : pool,
   };
-}
-
-/** Those that are recorded, unless another number is asked for now. */
-function pooledAddresses(
-  { platform, poolSize }: AdoptionRequest,
-  existing: PoolFile | undefined,
-  subnet: Prefix,
-  gateway: Ip,
-): ReturnType<typeof addressesOf> {
-  if (poolSize === "auto")
-    throw refuse(
-      "--pool-size auto is for nodes whose addresses cocoon-net init obtains from a cloud",
-      "give a number, or leave --pool-size out",
-    );
-  const usable = usableAddresses(subnet, gateway);
-  if (poolSize === undefined && existing !== undefined && existing.ips?.length !== 0) {
-    const ips = existing.ips?.filter((ip) => ip !== gateway);
-    return { ips, size: ips?.length ?? usable };
-  }
-  const preset = platform === "local" ? undefined : Math.min(CLOUD_POOL_SIZE, usable);
-  return addressesOf(subnet, gateway, poolSize ?? preset);
 }
 
 /** Whether two pools differ in anything but the time of writing. */

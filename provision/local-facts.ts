@@ -1,7 +1,7 @@
-// What init and adopt need to know of the machine, read from /proc: links, addresses and the default route.
+// What init and adopt need to know of the machine: links, addresses and the default route.
 
 import { readFileSync } from "node:fs";
-import { networkInterfaces } from "node:os";
+import { readHostAddresses } from "./host-addresses.ts";
 import type { NicAddress } from "./node-subnet.ts";
 
 /** What the machine shows. */
@@ -18,11 +18,7 @@ export function readLocalFacts(): LocalFacts {
   return {
     defaultNic: defaultNic(readFileSync("/proc/net/route", "utf8")),
     links: linkNames(readFileSync("/proc/net/dev", "utf8")),
-    addresses: Object.entries(networkInterfaces()).flatMap(([nic, addresses]) =>
-      (addresses ?? [])
-        .filter(({ family }) => family === "IPv4")
-        .map(({ address }) => ({ nic, ip: address })),
-    ),
+    addresses: readHostAddresses(),
   };
 }
 

@@ -1,9 +1,13 @@
 // cocoon-net adopt: takes a node over as it is and gives it a pool; only --verify asks the cloud.
 
 import { Command, Option } from "commander";
+import type { Ip } from "#core/address/address.ts";
+import { toBrokerError } from "#core/errors.ts";
+import { type Platform, capabilitiesOf, isCloud } from "#core/platforms.ts";
 import { type AdoptionPlan, planAdoption, samePool } from "#provision/adoption.ts";
 import { detectPlatform, withCloud } from "#provision/clouds.ts";
 import { compareWithCloud } from "#provision/difference.ts";
+import { readIpsFile } from "#provision/ips-file.ts";
 import { readLocalFacts } from "#provision/local-facts.ts";
 import { lossesOf } from "#provision/losses.ts";
 import type { Step } from "#provision/plan.ts";
@@ -23,22 +27,24 @@ import { addSettings } from "#cli/setting-options.ts";
 
 interface Options {
   readonly dryRun?: true;
+  readonly ipsFile?: string;
   readonly verify?: true;
   readonly yes?: true;
 }
 
 export function adoptCommand(context: Context): Command {
   const command = new Command("adopt")
-    .description("give a node that is set up by hand its address pool, without any cloud call")
+    .description("create the pool of a local or hand-made node; changes nothing in the cloud")
     .addOption(new Option("--dry-run", "print the plan, change nothing"))
     .addOption(
       new Option("--verify", "read the cloud too and report what differs; change nothing at all"),
     )
+    .addOption(new Option("--ips-file <path>", "take the pool's addresses from a file, one a line"))
     .addOption(new Option("--yes", YES))
     .addOption(outputOption());
   addSettings(command, "adopt").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net adopt --platform local --subnet 10.88.100.0/24\n  cocoon-net adopt --platform local --subnet 10.88.0.0/16 --pool-size 500 --dry-run\n  cocoon-net adopt --platform local --store etcd://10.0.0.5:2379\n  cocoon-net adopt --platform local --subnet 10.88.100.0/24 --manage-iptables --make-default\n  cocoon-net adopt --platform gke --subnet 172.20.100.0/24\n  cocoon-net adopt --platform volcengine --subnet 172.20.100.0/24 --verify\n  cocoon-net adopt --dns 10.0.0.2\n\nOn a node that has its pool, what is not named stays as it is. Before the pool loses addresses, or name or gateway\nchange, it asks; without a terminal it needs --yes, else it ends with 5.",
+    "\nExamples:\n  cocoon-net adopt --platform local --subnet 10.88.100.0/24\n  cocoon-net adopt --platform local --subnet 10.88.0.0/16 --pool-size 500 --dry-run\n  cocoon-net adopt --platform local --store etcd://10.0.0.5:2379\n  cocoon-net adopt --platform local --subnet 10.88.100.0/24 --manage-iptables --make-default\n  cocoon-net adopt --platform gke --subnet 172.20.100.0/24\n  cocoon-net adopt --platform volcengine --subnet 172.20.100.0/24 --ips-file ips.txt --verify\n  cocoon-net adopt --dns 10.0.0.2\n\nA repeated adopt keeps the settings that you leave out. It asks before it removes an address in use or changes\nthe node name or gateway. Without a terminal it then needs --yes, or exits with 5.",
   );
   return command.action(async () => {
     const config = await context.config(command);
@@ -53,7 +59,9 @@ export function adoptCommand(context: Context): Command {
         detectPlatform({ environment: cloudEnvironment() }, context.interrupted()),
     );
     const { makeDefault, ...networks } = await planNetworks(config, existing);
-    const facts = { ...readLocalFacts(), existing };
+    const listed = options.ipsFile === undefined ? undefined : await readIpsFile(options.ipsFile);
+    const routed = listed === undefined ? await routedAddresses(context, platform) : undefined;
+    const facts = { ...readLocalFacts(), existing, listed, routed };
     const planWith = (subnet: string | undefined): AdoptionPlan =>
       planAdoption({ ...config, platform, makeDefault, subnet }, facts, rfc3339(context.now()));
     // A node that has its pool asks for nothing: its broker tells the cluster what it serves.
@@ -83,7 +91,11 @@ export function adoptCommand(context: Context): Command {
     );
     if (differences.length > 0) context.exit(EXIT_PROBLEMS);
     if (dryRun) return;
-    const because = lossesOf(existing, plan.pool);
+    let because = lossesOf(existing, plan.pool);
+    if (because.length > 0 && yes !== true) {
+      const { leasedAddresses } = await import("#broker/offline/leased-addresses.ts");
+      because = lossesOf(existing, plan.pool, await leasedAddresses(config, context.now()));
+    }
     await requireConsent(context, { yes: yes === true, because, question: LOSING });
     if (steps.some(({ action }) => action === "write"))
       await writePool(context, config, { pool: plan.pool, existing });
@@ -91,6 +103,21 @@ export function adoptCommand(context: Context): Command {
       `done: ${config.poolFile} ${steps.some(({ action }) => action === "write") ? "is written" : "is as it was"}\n`,
     );
     context.terminal.err(NEXT_AFTER_POOL);
+  });
+}
+
+async function routedAddresses(
+  context: Context,
+  platform: Platform,
+): Promise<readonly Ip[] | undefined> {
+  if (!isCloud(platform) || !capabilitiesOf(platform).secondaryNics) return undefined;
+  return withCloud(platform, { environment: cloudEnvironment() }, async ({ access }) =>
+    access.routedAddresses?.(context.interrupted()),
+  ).catch((thrown: unknown) => {
+    const { code, message } = toBrokerError(thrown);
+    if (code !== "cloud-unavailable") throw thrown;
+    context.terminal.err(`warning: ${message}\n`);
+    return undefined;
   });
 }
 

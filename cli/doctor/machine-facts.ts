@@ -2,8 +2,8 @@
 
 import { constants, existsSync, readFileSync, readdirSync } from "node:fs";
 import { access, statfs } from "node:fs/promises";
-import { networkInterfaces } from "node:os";
 import { dirname, join } from "node:path";
+import { readHostAddresses } from "#provision/host-addresses.ts";
 import { containerChain } from "#conflist/conflist.ts";
 import { type NetworkFile, listNetworks } from "#conflist/default-network.ts";
 import { findPlugin, pluginFolders } from "#conflist/plugin-folders.ts";
@@ -92,11 +92,7 @@ export async function gatherFacts(
     poolOf(config.poolFile),
     dhcpListeners(),
   ]);
-  const addresses = Object.entries(networkInterfaces()).flatMap(([nic, found]) =>
-    (found ?? [])
-      .filter(({ family }) => family === "IPv4")
-      .map(({ address, cidr }) => ({ nic, ip: address, cidr: cidr ?? address })),
-  );
+  const addresses = readHostAddresses();
   const uplinks = await gatherUplinks(pool.pool);
   const exists = linkNames(read("/proc/net/dev") ?? "").includes(config.bridge);
   return {

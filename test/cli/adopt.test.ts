@@ -251,7 +251,7 @@ describe("the command", () => {
       const smaller = ["--pool-size", "15", "--node-name", "two"];
       const refused = await place.adopt(...smaller);
       expect(refused).toMatchObject({ code: 5, err: expect.stringContaining("give --yes") });
-      expect(refused.err).toContain("the pool loses 5 addresses; nodeName changes from one to two");
+      expect(refused.err).toContain("nothing was changed: nodeName changes from one to two");
       expect(await place.read()).toEqual(place.before);
       expect(await place.adopt(...smaller, "--yes")).toMatchObject({ code: 0 });
       expect((await place.read())?.ips).toHaveLength(15);
