@@ -87,7 +87,12 @@ function whyItStays(cidr: string, { pool, provisioning }: GkeObserved, isTakable
 
 function agentStep(observed: GkeObserved): GkeStep {
   const { agent, provisioning } = observed;
-  const step = (detail: string) => keepStep(RESTORE_AGENT, changedFile(entry?.notes ?? {}), detail);
+  const step = (detail: string) =>
+    keepStep(
+      RESTORE_AGENT,
+      changedFile(entryOf(observed.provisioning, GUEST_AGENT)?.notes ?? {}),
+      detail,
+    );
   const noted = entryOf(provisioning, GUEST_AGENT)?.notes;
   if (noted?.["file"] === undefined || !isMadeHere(observed))
     return step("was not changed by init");
