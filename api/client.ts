@@ -215,7 +215,7 @@ function unreachable(socketPath: string, cause: Error): BrokerError {
       "not-ready",
       `the broker is not running: ${code === "ENOENT" ? `there is no ${socketPath}` : `nobody listens on ${socketPath}`}`,
       {
-        hint: "start it with `systemctl start cocoon-net` or `cocoon-net daemon`, or name another socket with --socket",
+        hint: "start it with `systemctl enable --now cocoon-net` or `cocoon-net daemon`, or name another socket with --socket",
         cause,
       },
     );

@@ -49,7 +49,7 @@ export async function detectPlatform(
     found.length === 0
       ? "no platform is named, and no cloud's metadata server answers on this machine"
       : `no platform is named, and the metadata servers of ${found.join(" and ")} both answer`,
-    "name it with --platform gke or --platform volcengine; without a cloud: cocoon-net adopt --platform local --subnet <cidr>",
+    "name it with --platform gke or --platform volcengine; without a cloud: cocoon-net adopt --platform local --subnet <cidr> --manage-iptables",
   );
 }
 

@@ -54,7 +54,7 @@ export async function directInit(
     throw failure(
       "unsupported-platform",
       "init is for clouds; platform local needs nothing from one",
-      "use cocoon-net adopt --platform local --subnet <cidr>",
+      "use cocoon-net adopt --platform local --subnet <cidr> --manage-iptables",
     );
   if (
     request.poolSize === "auto" &&

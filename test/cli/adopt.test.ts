@@ -91,10 +91,10 @@ describe("the plan", () => {
 
   test("names cards that were plugged in after the first time, and keeps those that are recorded", () => {
     const cloud = { platform: "volcengine" as const };
-    const first = plan(cloud, { links: ["eth0"] });
+    const first = plan({ ...cloud, poolSize: 140 }, { links: ["eth0"] });
     expect(first).toMatchObject({
       pool: { secondaryNICs: [] },
-      warnings: [expect.stringContaining("attach the ENIs")],
+      warnings: [expect.stringContaining("attach the ENIs"), expect.stringContaining("--ips-file")],
     });
     const second = plan(cloud, { existing: first.pool });
     expect(second).toMatchObject({ pool: { secondaryNICs: ["eth1"] }, warnings: [] });

@@ -155,7 +155,10 @@ describe("we ask as the client asks", () => {
       () => ours.instances(project, "page-2", signal),
       () =>
         google.instances
-          .aggregatedListAsync({ project, maxResults: 200, pageToken: "page-2" }, ONE_BY_ONE)
+          .aggregatedListAsync(
+            { project, maxResults: 200, pageToken: "page-2", returnPartialSuccess: true },
+            ONE_BY_ONE,
+          )
           [Symbol.asyncIterator]()
           .next(),
     ],

@@ -32,7 +32,14 @@ export interface Method {
 
 const INSTANCE = "projects/{project}/zones/{zone}/instances/{instance}";
 const SUBNETWORK = "projects/{project}/regions/{region}/subnetworks/{subnetwork}";
-const LIST_QUERY = ["maxResults", "pageToken", "filter", "orderBy", "returnPartialSuccess"];
+const LIST_QUERY = [
+  "maxResults",
+  "pageToken",
+  "filter",
+  "orderBy",
+  "returnPartialSuccess",
+  "fields",
+];
 
 function operationMethods(
   collection: "zoneOperations" | "regionOperations",

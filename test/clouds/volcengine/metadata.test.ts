@@ -30,7 +30,7 @@ describe("the metadata", () => {
     ["/latest/hostname", "node-1"],
     ["/latest/mac", "00:16:3e:a0:00:01"],
     ["/latest/region_id", REGION],
-    ["/latest/availability_zone", ZONE],
+    ["/latest/availability_zone", "cn-beijing_a"],
     ["/latest/vpc_id", VPC],
     ["/latest/vpc_cidr_block", "172.20.0.0/16"],
     ["/latest/owner_account_id", "2100000001"],

@@ -131,7 +131,7 @@ describe("a long list", () => {
     await using cloud = await openScenario(manySubnets());
     const reply = await cloud.ask("DescribeSubnets", query);
     expect(listIn(reply, "Subnets")).toHaveLength(count);
-    expect(reply.result["TotalCount"]).toBe(121);
+    expect(reply.result).not.toHaveProperty("TotalCount");
   });
 
   it.each([

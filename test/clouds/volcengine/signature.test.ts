@@ -87,7 +87,7 @@ describe("a signed request", () => {
     const odd = await cloud.ask("DescribeSubnets", { SubnetName: "a b/c+(x)*'!~é&=" });
     expect(odd.status).toBe(200);
     const form = await cloud.ask("DescribeVpcs", {}, { method: "POST", form: `VpcIds.1=${VPC}` });
-    expect(form.result).toMatchObject({ TotalCount: 1 });
+    expect(form.result).toMatchObject({ Vpcs: [{ VpcId: VPC }] });
   });
 
   it("is held against the gateway's clock, wherever that one stands", async () => {

@@ -62,7 +62,7 @@ describe("the vendor's client", () => {
       credentials: [key],
     });
     const body = await call(cloud, "DescribeVpcs", {}, { sessionToken: key.sessionToken });
-    expect(body.Result).toMatchObject({ TotalCount: 1 });
+    expect(body.Result).toMatchObject({ Vpcs: [expect.anything()] });
   });
 
   it.each([
