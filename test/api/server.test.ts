@@ -60,7 +60,7 @@ describe("round trips", () => {
       code: "not-ready",
       message: "the broker is not running: there is no /nonexistent/broker.sock",
     });
-    expect((error as BrokerError).hint).toContain("systemctl start cocoon-net");
+    expect((error as BrokerError).hint).toContain("systemctl enable --now cocoon-net");
   });
 });
 

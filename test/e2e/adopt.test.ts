@@ -3,6 +3,7 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { client } from "#test/kit/client-packet.ts";
 import { savedForms } from "#test/kit/saved-forms.ts";
 import { startNode } from "#test/kit/serving-node.ts";
 import { readIpsFile } from "#provision/ips-file.ts";
@@ -55,8 +56,8 @@ test("adopt checks the host, the address list and the leases", async () => {
   await adopt("--pool-size", "1");
   expect(await pooled()).toEqual(["172.31.7.9"]);
 
-  await node.vms.boot("02:00:00:00:00:01");
-  const second = await node.vms.boot("02:00:00:00:00:02");
+  await node.vms.boot(client(1));
+  const second = await node.vms.boot(client(2));
   expect(await node.tryCocoonNet("adopt", "--pool-size", "2")).toMatchObject({ code: 0 });
   expect(await node.tryCocoonNet("adopt", "--pool-size", "1")).toMatchObject({
     code: 5,

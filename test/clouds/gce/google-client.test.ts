@@ -155,10 +155,7 @@ describe("we ask as the client asks", () => {
       () => ours.instances(project, "page-2", signal),
       () =>
         google.instances
-          .aggregatedListAsync(
-            { project, maxResults: 200, pageToken: "page-2", returnPartialSuccess: true },
-            ONE_BY_ONE,
-          )
+          .aggregatedListAsync({ project, maxResults: 200, pageToken: "page-2" }, ONE_BY_ONE)
           [Symbol.asyncIterator]()
           .next(),
     ],
@@ -213,6 +210,13 @@ describe("we ask as the client asks", () => {
   test.each(calls)("%s", async (name, byUs, byGoogle) => {
     const asked = await said(byUs);
     expect(asked).toMatchObject([{ action: name }]);
-    expect(await said(byGoogle)).toEqual(asked);
+    // The client's dated API version has neither of these parameters in its request type.
+    const added =
+      name === "instances.aggregatedList"
+        ? { fields: expect.any(String), returnPartialSuccess: "true" }
+        : {};
+    expect(asked).toEqual(
+      (await said(byGoogle)).map((one) => ({ ...one, params: { ...one.params, ...added } })),
+    );
   });
 });

@@ -47,11 +47,15 @@ it("a new instance of the same name is another machine: nothing is taken from it
   expect(node.aliases()).toContain(SUBNET);
 });
 
-it("an instance is not gone when the credentials cannot see its zone", async () => {
+it("an instance is gone only if the credentials can see its zone's operations", async () => {
   await using stack = new AsyncDisposableStack();
   const node = await testNode(stack);
   await node.init();
   const machine = machineIn(node);
-  const elsewhere = { ...machine, identity: { ...machine.identity, zone: "us-east1-b" } };
-  await expect(node.open().remote.look(elsewhere, never)).rejects.toThrow("cannot confirm");
+  const deleted = { ...machine, identity: { ...machine.identity, name: "deleted" } };
+  expect(await node.open().remote.look(deleted, never)).toMatchObject({ state: "absent" });
+  const blind = await testNode(stack, {
+    permissions: { "demo-project": ["compute.instances.get"] },
+  });
+  await expect(blind.open().remote.look(deleted, never)).rejects.toThrow("cannot confirm");
 });
