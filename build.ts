@@ -6,6 +6,7 @@ import { modulesOf, removeOthers } from "#packaging/command-modules.ts";
 import { cCompiler } from "#packaging/compiler.ts";
 import { compileScript, linkPlugin } from "#packaging/engine.ts";
 import { lazyBuiltins, withoutUnused } from "#packaging/lean-modules.ts";
+import { bundlePage } from "#packaging/web-page.ts";
 
 const ROOT = import.meta.dirname;
 const DIST = path.join(ROOT, "dist");
@@ -142,10 +143,12 @@ async function buildCommand(): Promise<void> {
   const file = path.join(DIST, "cocoon-net.mjs");
   const before = modulesOf(`${file}.meta.json`, MODULES);
   // A bundle of its own: what both use would else be cut into many small files, which every start of a command reads.
-  const server = await bundle("serve/main.ts", path.join(DIST, SERVER), commandOptions);
-  const command = await bundle("cli/main.ts", file, commandOptions);
+  const page = await bundlePage(ROOT);
+  const options = { ...commandOptions, define: { ...commandOptions.define, ...page.define } };
+  const server = await bundle("serve/main.ts", path.join(DIST, SERVER), options);
+  const command = await bundle("cli/main.ts", file, options);
   writeMetafile(path.basename(file), {
-    inputs: { ...server.inputs, ...command.inputs },
+    inputs: { ...page.inputs, ...server.inputs, ...command.inputs },
     outputs: { ...server.outputs, ...command.outputs },
   });
   report(file);

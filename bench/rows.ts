@@ -4,6 +4,7 @@ import type { Row } from "./row.ts";
 import { clusterRows } from "#bench/rows/cluster.ts";
 import { guestRows } from "#bench/rows/guests.ts";
 import { idleRow } from "#bench/rows/idle.ts";
+import { pageRow } from "#bench/rows/page.ts";
 import { podRows } from "#bench/rows/pods.ts";
 import { poolsRows } from "#bench/rows/pools.ts";
 import { restartRow } from "#bench/rows/start.ts";
@@ -16,6 +17,7 @@ const rows: readonly Row[] = [
   ...podRows,
   ...clusterRows,
   ...poolsRows,
+  pageRow,
 ];
 
 /** Those that are called so, or begin so where none is; all when nothing is named. */

@@ -3,6 +3,7 @@
 import type { Mac } from "#core/address/address.ts";
 import type { Lease } from "#core/ledger/lease.ts";
 import type { Config } from "#config/load.ts";
+import { webListenerOf } from "#config/web-settings.ts";
 import { readBounded } from "#state/read-bounded.ts";
 import { createGuestSecurity } from "#broker/guests/guest-security.ts";
 import { openHistory } from "#broker/history/history.ts";
@@ -104,6 +105,8 @@ async function open(
   opened: AsyncDisposableStack,
 ) {
   const config = await withGuestChecks(asked);
+  // Refuses an exposed page before anything is changed.
+  webListenerOf(config);
   const clock = createSteadyClock(given);
   const since = clock.now();
   const telemetry = createTelemetry({

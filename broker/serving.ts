@@ -27,6 +27,7 @@ import type { Telemetry } from "#broker/telemetry/telemetry.ts";
 import type { Lease } from "#core/ledger/lease.ts";
 import type { Config } from "#config/load.ts";
 import { parseListen } from "#config/value-kinds.ts";
+import { webListenerOf } from "#config/web-settings.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
 import { createApiHandlers } from "./api-handlers.ts";
@@ -87,6 +88,8 @@ export async function serve(node: ReadyNode, signal: AbortSignal): Promise<void>
   listeners.use(node.watchKernel());
   const metricsDoor = listeners.use(createMetricsDoor(node));
   await metricsDoor.begin(signal);
+  const page = listeners.use(await pageOf(node, problems));
+  await page?.begin(signal);
   health.notServing = undefined;
   // Runtimes call as soon as they find the conflist.
   await node.conflists.begin(signal);
@@ -99,7 +102,7 @@ export async function serve(node: ReadyNode, signal: AbortSignal): Promise<void>
   const { guestIsolation, guestMacCheck } = config;
   log.info({ guestIsolation, guestMacCheck }, "guests' ports: changed by flags of these names");
   log.info({ subnet, bridge, leases: leased }, "serving");
-  await runTasks([...node.tasks, node.history, metricsDoor], signal);
+  await runTasks([...node.tasks, node.history, metricsDoor, ...(page ? [page] : [])], signal);
   health.notServing = "stopping";
   notifier.stopping();
 }
@@ -144,6 +147,29 @@ function createMetricsDoor({
   });
   served.onChange(() => keeper.touch());
   return { ...keeper, [Symbol.asyncDispose]: close };
+}
+
+/** A node without a page does not load its code. */
+async function pageOf(
+  node: ReadyNode,
+  problems: () => Promise<Problem[]>,
+): Promise<(Keeper & AsyncDisposable) | undefined> {
+  const listener = webListenerOf(node.config);
+  if (listener === undefined) return undefined;
+  const { createPageTask } = await import("#broker/web/page-task.ts");
+  const { pool, clock, history, portOf, poolFile, telemetry } = node;
+  const { ledger, onCommit, trouble } = node.services;
+  const source = {
+    name: poolFile.nodeName,
+    pool,
+    ledger,
+    clock,
+    history,
+    portOf,
+    problems,
+    onCommit,
+  };
+  return createPageTask(listener, { ...source, trouble, log: telemetry.log });
 }
 
 function problemsOf(node: ReadyNode): () => Promise<Problem[]> {

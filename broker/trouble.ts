@@ -24,6 +24,7 @@ const names = {
   "route-resync": "route resync",
   spool: "spool",
   uplinks: "uplinks",
+  web: "web page",
 } as const;
 
 interface Named {

@@ -20,6 +20,7 @@ import {
 import { clusterSettings } from "./cluster-settings.ts";
 import { operatorSettings } from "./operator-settings.ts";
 import { serverSettings } from "./server-settings.ts";
+import { webSettings } from "./web-settings.ts";
 
 export const POOL_SIZE_LIMIT = 1 << 24;
 
@@ -212,6 +213,7 @@ export const settings = {
     usedBy: ["teardown"],
   }),
   ...operatorSettings,
+  ...webSettings,
   ...clusterSettings,
   ...serverSettings,
   dhcpLeaseSeconds: fileOnly(

@@ -1,6 +1,8 @@
 // Joins the server's parts: a store, the books on it, the API on these, and who may ask.
 
 import { hostname } from "node:os";
+import { join } from "node:path";
+import { OPERATOR_TOKEN_FILE } from "#api/server-files.ts";
 import { sendDatagram } from "#service/datagram.ts";
 import { systemClock } from "#service/system-clock.ts";
 import { openNotifier } from "#service/systemd.ts";
@@ -9,12 +11,15 @@ import { createLogDestination } from "#service/log-destination.ts";
 import { openCentralStore, shownAddress } from "#cluster/open-store.ts";
 import type { Config } from "#config/load.ts";
 import { parseListen } from "#config/value-kinds.ts";
+import { webListenerOf } from "#config/web-settings.ts";
 import { type BrokerError, toBrokerError } from "#core/errors.ts";
 import { type Access, openAccess } from "#serve/access/open-access.ts";
 import type { Audit } from "#serve/access/audit.ts";
 import { type BooksSurroundings, openBooks } from "#serve/books/open-books.ts";
 import { createApi } from "#serve/http/api.ts";
 import { askedBy } from "#serve/http/asked.ts";
+import { clusterView } from "#serve/web/cluster-view.ts";
+import { startWebServer } from "#web/server.ts";
 
 /** Serves from the moment it is there until it is disposed of. */
 export async function startServer(config: Config): Promise<Access> {
@@ -24,6 +29,7 @@ export async function startServer(config: Config): Promise<Access> {
   );
   const trouble = (error: BrokerError): void =>
     log.warn({ code: error.code, hint: error.hint }, error.message);
+  const web = webListenerOf(config);
   await using opening = new AsyncDisposableStack();
   const notifier = opening.adopt(openNotifier(sendDatagram, log), (told) => told.close());
   notifier.status("reading the store");
@@ -56,6 +62,17 @@ export async function startServer(config: Config): Promise<Access> {
     }),
   );
   audit = access.audit;
+  if (web !== undefined) {
+    const page = await startWebServer({
+      ...web,
+      // The page shows every tenant's pools, so loopback needs a token too.
+      tokenFile: web.tokenFile ?? join(config.serveFolder, OPERATOR_TOKEN_FILE),
+      view: clusterView(central, objects, () => systemClock.now()),
+      isGuest: () => false,
+      warn: (text) => log.warn(text),
+    });
+    log.info(`web page: ${opening.use(page).url}`);
+  }
   opening.defer(() => notifier.stopping());
   // The port as it is: 0 asks for any.
   const tls = listen && ` and ${listen.replace(/\d+$/, String(access.port))}`;

@@ -1,0 +1,131 @@
+// The page of one node: its problems, and its addresses now or at a past time.
+
+import type { Holding } from "#api/history.ts";
+import type { Problem } from "#api/problems.ts";
+import { parseIp, parseMac } from "#core/address/address.ts";
+import type { Pool } from "#core/address/range.ts";
+import { type Lease, describeOwner } from "#core/ledger/lease.ts";
+import type { Ledger } from "#core/ledger/ledger.ts";
+import { describeHolder } from "#core/ledger/reservations.ts";
+import type { Millis } from "#core/time.ts";
+import { type PortOf, nameOf, poolView } from "#broker/api/views.ts";
+import type { History } from "#broker/history/history.ts";
+import { mapAddresses } from "#web/address-maps.ts";
+import { sharedResults } from "#web/shared-results.ts";
+import type { Addresses, Holder, Kind, Query, View } from "#web/view.ts";
+
+/** A result that is costly and has not changed is computed again after this time. */
+const LIFETIME_MS = 10_000;
+const MAX_EARLIER = 10;
+const MAX_PAST_HOLDERS = 100_000;
+const KINDS: Readonly<Record<string, Kind>> = { container: "pod", guest: "vm" };
+
+export interface NodeSource {
+  readonly name: string;
+  readonly pool: Pool;
+  readonly ledger: Ledger;
+  readonly clock: { now(): Millis; ahead(): Millis };
+  readonly history: Pick<History, "query" | "forecast">;
+  readonly portOf: PortOf;
+  readonly problems: () => Promise<readonly Problem[]>;
+  readonly onCommit: (action: () => void) => void;
+}
+
+interface Mapped {
+  readonly addresses: Addresses;
+  readonly notes: readonly string[];
+}
+
+export function nodeView(source: NodeSource): (query: Query) => Promise<View> {
+  const { pool, ledger, clock, history } = source;
+  const maps = sharedResults<Mapped>(LIFETIME_MS);
+  const pastLeases = sharedResults<readonly Holder[]>(LIFETIME_MS);
+  let commits = 0;
+  source.onCommit(() => commits++);
+
+  async function mapOf(query: Query): Promise<Mapped> {
+    const { at } = query;
+    const ranges = pool.sets.flat();
+    if (at === undefined)
+      return { addresses: await mapAddresses(ranges, holdersOf(source), query), notes: [] };
+    const {
+      holdings,
+      truncated,
+      begins = Infinity,
+    } = await history.query({ at, only: "holdings", limit: MAX_PAST_HOLDERS });
+    return {
+      addresses: await mapAddresses(ranges, holdings.map(pastHolder), query),
+      notes: [
+        ...(at < begins
+          ? ["The history does not reach back to this time. Some holders may be missing."]
+          : []),
+        ...(truncated ? [`Only ${MAX_PAST_HOLDERS} holders of this time are shown.`] : []),
+      ],
+    };
+  }
+
+  async function earlierOf(subject: string): Promise<readonly Holder[]> {
+    if (subject === "") return [];
+    const { holdings } = await history.query({ subject, only: "holdings", limit: MAX_EARLIER });
+    return holdings
+      .filter(({ ended }) => ended !== undefined)
+      .map(pastHolder)
+      .toReversed();
+  }
+
+  return async (query) => {
+    const { size, leased, free } = poolView(ledger, pool);
+    const mapped = await maps(JSON.stringify([query.at ?? commits, size, query]), () =>
+      mapOf(query),
+    );
+    const subject = query.ip || (parseMac(query.find) ?? query.find);
+    const ip = parseIp(subject);
+    // Past leases change only when the subject's present ones do.
+    const present = ip === undefined ? mapped.addresses.rows : ledger.lease(ip);
+    return {
+      ...mapped,
+      title: source.name,
+      now: clock.now() + clock.ahead(),
+      summary: `${leased} of ${size} addresses leased, ${free} free. Forecast: ${history.forecast().text}`,
+      problems: await source.problems(),
+      earlier: await pastLeases(subject && JSON.stringify([subject, present]), () =>
+        earlierOf(subject),
+      ),
+    };
+  };
+}
+
+function* holdersOf({ ledger, clock, portOf }: NodeSource): Iterable<Holder> {
+  const ahead = clock.ahead();
+  // A copy, because the ledger changes while the map is built.
+  for (const lease of Array.from(ledger.leases())) {
+    const { ip, mac, state, guest } = lease;
+    if (state === "cooling" && ledger.reservations.at(ip) !== undefined) continue;
+    const place = state === "leased" && mac !== undefined ? portOf(mac) : undefined;
+    const name = nameOf(lease) ?? describeOwner(lease.owner);
+    yield {
+      ip,
+      kind: kindOf(lease),
+      name,
+      hostname: guest?.hostname,
+      mac,
+      place,
+      since: lease.since + ahead,
+    };
+  }
+  for (const { ip, holder } of ledger.reservations.all())
+    if ((ledger.lease(ip)?.state ?? "cooling") === "cooling")
+      yield { ip, kind: "reserved", name: describeHolder(holder) };
+}
+
+function kindOf(lease: Lease): Kind {
+  if (lease.state !== "leased") return lease.state;
+  return lease.cocoon === undefined ? (KINDS[lease.owner.kind] ?? "unknown") : "vm";
+}
+
+const pastHolder = ({ kind, owner, name = owner, port, ...rest }: Holding): Holder => ({
+  ...rest,
+  kind: KINDS[kind] ?? "unknown",
+  name,
+  place: port,
+});

@@ -1,0 +1,117 @@
+// The table of holders, and the details of one address.
+
+import type { VNode } from "preact";
+import { type Addresses, type Holder, type Query, ipv4Number } from "#web/view.ts";
+import { KIND_NAMES, kindOf, timeText } from "./words.ts";
+
+interface HolderProps {
+  readonly addresses: Addresses;
+  readonly query: Query;
+}
+
+export function HolderTable({
+  addresses: { rows, total },
+  query,
+  place,
+  select,
+}: HolderProps & { readonly place: string; readonly select: (ip: string) => void }): VNode {
+  return (
+    <section class="card">
+      <h2>
+        {query.at === undefined
+          ? "Who has which address"
+          : `Who had which address on ${timeText(query.at)}`}
+        <small>
+          {rows.length} of {total} shown
+        </small>
+      </h2>
+      {total === 0 ? (
+        <p class="quiet">
+          {query.find === "" ? "No address is in use." : "No holder matches the search."}
+        </p>
+      ) : (
+        <table aria-label="Holders">
+          <thead>
+            <tr>
+              <th>Name</th>
+              <th>Address</th>
+              <th>State</th>
+              <th class="wide">{place}</th>
+              <th class="wide">MAC</th>
+              <th class="wide">Since</th>
+            </tr>
+          </thead>
+          <tbody>
+            {rows.map((row) => (
+              <tr key={row.ip}>
+                <th scope="row">
+                  {row.name} {row.hostname && <small>(calls itself {row.hostname})</small>}
+                </th>
+                <td>
+                  <a href="#details" onClick={() => select(row.ip)}>
+                    {row.ip}
+                  </a>
+                </td>
+                <td>{KIND_NAMES[row.kind]}</td>
+                <td class="wide">{row.place}</td>
+                <td class="wide">{row.mac}</td>
+                <td class="wide">{timeText(row.since)}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      )}
+    </section>
+  );
+}
+
+export function Details({
+  addresses,
+  query,
+  earlier = [],
+}: HolderProps & { readonly earlier: readonly Holder[] | undefined }): VNode {
+  const { selected, rows, total, maps } = addresses;
+  const holder = query.ip === "" && query.find !== "" && total === 1 ? rows[0] : selected;
+  const ip = holder?.ip ?? query.ip;
+  const cell = maps.map(({ first, cells }) => cells[ipv4Number(ip) - first]).find(Boolean);
+  const facts = {
+    Address: ip,
+    State: KIND_NAMES[holder?.kind ?? kindOf(cell)],
+    MAC: holder?.mac,
+    On: holder?.place,
+    "Calls itself": holder?.hostname,
+    Since: timeText(holder?.since),
+    Until: timeText(holder?.ended),
+  };
+  return (
+    <section id="details" class="card details" aria-label="Details" aria-live="polite">
+      <h2>{holder?.name || ip || "Details"}</h2>
+      {ip === "" ? (
+        <p class="quiet">Select an address in the map or the table.</p>
+      ) : (
+        <dl>
+          {Object.entries(facts).map(
+            ([term, text]) =>
+              text && (
+                <>
+                  <dt>{term}</dt>
+                  <dd>{text}</dd>
+                </>
+              ),
+          )}
+        </dl>
+      )}
+      {earlier.length > 0 && <h3>Past leases</h3>}
+      <ol>
+        {earlier.map((past, index) => (
+          <li key={index}>
+            {past.name} had {past.ip}
+            <p class="quiet">
+              {timeText(past.since)} to {timeText(past.ended)}
+            </p>
+          </li>
+        ))}
+      </ol>
+    </section>
+  );
+}

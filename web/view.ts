@@ -1,0 +1,96 @@
+// What the server sends to the page. Times are milliseconds since 1970.
+
+/** The character that stands for an address of each kind in a map. Upper case marks a search match. */
+export const CELLS = {
+  pod: "p",
+  vm: "v",
+  unknown: "u",
+  reserved: "r",
+  cooling: "c",
+  quarantined: "q",
+  free: "f",
+  outside: "o",
+} as const;
+export type Kind = keyof typeof CELLS;
+
+export const MAX_ROWS = 2_000;
+export const ROWS_STEP = 50;
+
+export interface Query {
+  readonly find: string;
+  /** Absent: now. */
+  readonly at?: number | undefined;
+  /** The selected address. */
+  readonly ip: string;
+  /** The selected node of a cluster. */
+  readonly node: string;
+  readonly rows: number;
+}
+
+export interface Holder {
+  readonly ip: string;
+  readonly kind: Kind;
+  readonly name: string;
+  /** Chosen by the guest, so not trusted. */
+  readonly hostname?: string | undefined;
+  readonly mac?: string | undefined;
+  /** The bridge port; in a cluster, the node. */
+  readonly place?: string | undefined;
+  readonly since?: number | undefined;
+  readonly ended?: number | undefined;
+}
+
+export interface PageProblem {
+  readonly severity: string;
+  readonly what: string;
+  readonly why: string;
+  readonly next: string;
+}
+
+export interface BlockMap {
+  readonly cidr: string;
+  /** The first address as a number. */
+  readonly first: number;
+  readonly cells: string;
+}
+
+export interface Usage {
+  readonly name: string;
+  readonly status: string;
+  readonly blocks: readonly string[];
+  readonly percent: number;
+  readonly used: string;
+  /** How many parents a pool has. */
+  readonly depth: number;
+}
+
+export interface Listing<Row> {
+  readonly rows: readonly Row[];
+  readonly total: number;
+}
+
+export interface Addresses extends Listing<Holder> {
+  readonly maps: readonly BlockMap[];
+  readonly counts: Partial<Record<Kind, number>>;
+  readonly selected?: Holder | undefined;
+}
+
+export interface View {
+  readonly title: string;
+  readonly now: number;
+  readonly summary: string;
+  readonly problems: readonly PageProblem[];
+  /** What this view cannot show, and why. */
+  readonly notes: readonly string[];
+  readonly addresses?: Addresses | undefined;
+  /** Past holders of the selected address or the searched name, newest first. */
+  readonly earlier?: readonly Holder[];
+  readonly cluster?: { readonly nodes: readonly Usage[]; readonly pools: Listing<Usage> };
+}
+
+/** NaN for an IPv6 address. */
+export const ipv4Number = (ip: string): number =>
+  ip.split(".").reduce((sum, octet) => sum * 256 + Number(octet), 0);
+
+export const ipv4Text = (value: number): string =>
+  [24, 16, 8, 0].map((shift) => (value >>> shift) & 255).join(".");
