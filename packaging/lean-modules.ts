@@ -1,4 +1,5 @@
 // What esbuild leaves out of the command, so that it starts sooner: about a fifth less processor time, and 8 MiB less memory.
+import { readFileSync } from "node:fs";
 import type { Plugin } from "esbuild";
 
 /**
