@@ -9,10 +9,17 @@ import { inSteps } from "#core/in-steps.ts";
 import { sharedRun } from "#core/shared-run.ts";
 import type { Effects } from "./effect-handlers.ts";
 import type { Leasing } from "./writer.ts";
-import type { Task } from "#broker/task.ts";
+import { type Task, pause, runTasks } from "#broker/task.ts";
 import { createKeeper } from "#broker/keeper.ts";
 import { type ReportTrouble, whileItLasts } from "#broker/trouble.ts";
 import { MINUTE, SECOND } from "#core/time.ts";
+
+/** vk-cocoon waits for a VM's row. Changes by these verbs are written after {@link PROMPT_SETTLE}, others after a second. */
+const PROMPT_VERBS: ReadonlySet<Verb> = new Set(["REQUEST", "RELEASE", "FORGET"]);
+/** Milliseconds in which VMs that boot together share one write. */
+const PROMPT_SETTLE = 30;
+/** Milliseconds between prompt writes for each row. The rest follows the processor time, not a slow disk's latency. */
+const REST_PER_ROW = 0.1;
 
 /** What the ledger knows of the mirror: the digests the file may have, and when it was last known to be up to date. */
 export interface MirrorMemory {
@@ -58,6 +65,7 @@ export function createMirroring({
   trouble,
 }: MirroringOptions): Mirroring {
   let dirty: Verb[] = [];
+  let rows = 0;
   /** What the file holds; undefined, and read again, after a start and after a write that may have failed. */
   let inFile: MirrorMemory | undefined;
 
@@ -77,6 +85,7 @@ export function createMirroring({
       // The leases of this moment: none of them changes, however long their rows take.
       const leases = [...leasing.ledger.leases()];
       const entries = await inSteps(mirrorSteps(leases), nextTurn);
+      rows = entries.length;
       const digest = await mirror.digest(entries);
       if (before.digests.length === 1 && before.digests[0] === digest) {
         // The file says it already, as after most restarts: 65,536 rows are not written for nothing.
@@ -107,7 +116,23 @@ export function createMirroring({
   function touch(verbs: readonly Verb[]): void {
     for (const verb of verbs) if (!dirty.includes(verb)) dirty.push(verb);
     keeper.touch();
+    if (verbs.some((verb) => PROMPT_VERBS.has(verb))) prompt.touch();
   }
+
+  const prompt = createKeeper({
+    name: "prompt mirroring",
+    settle: PROMPT_SETTLE,
+    async look(signal) {
+      try {
+        await flush();
+        await pause(rows * REST_PER_ROW, signal);
+      } catch {
+        // The other loop retries, and reports a failure that lasts.
+        keeper.touch();
+        await pause(SECOND, signal);
+      }
+    },
+  });
 
   const keeper = createKeeper({
     name: "mirroring",
@@ -118,7 +143,8 @@ export function createMirroring({
     look: flush,
   });
   return {
-    ...keeper,
+    name: keeper.name,
+    run: (signal) => runTasks([keeper, prompt], signal),
     touch,
     renew() {
       inFile = undefined;
