@@ -13,7 +13,14 @@ import {
   decideLearnMac,
 } from "#core/decide/vm-leases.ts";
 import { asError } from "#core/errors.ts";
-import type { CocoonVm, ContainerOwner } from "#core/ledger/lease.ts";
+import {
+  type CocoonVm,
+  type ContainerOwner,
+  type Lease,
+  isOfContainer,
+  isOfGuest,
+} from "#core/ledger/lease.ts";
+import type { Reservation } from "#core/ledger/reservations.ts";
 import { type VmInterface, vmOfAttachment, vmOfTap } from "#core/ledger/vm.ts";
 import type { Closed } from "#core/ports.ts";
 import { EarlyReuse, type PortKnowledge } from "./early-reuse.ts";
@@ -43,10 +50,15 @@ export interface PeerIdentity {
 /** What the host and Cocoon know about VMs. */
 export interface VmDirectory {
   behind(peer: PortPeer): Promise<PeerIdentity>;
-  /** Cocoon's record, from memory. With `mac`, the MAC's lease is named later if Cocoon has not listed the VM yet. */
-  find(vm: VmInterface, mac?: Mac): CocoonVm | undefined;
+  /** Cocoon's record, from memory. */
+  find(vm: VmInterface): CocoonVm | undefined;
   /** Resolves when Cocoon lists the VM, or after a short limit. */
   waitFor(vm: VmInterface): Promise<void>;
+}
+
+export interface VmPorts extends PortKnowledge {
+  /** The port of a MAC that is present. */
+  portOf?(mac: Mac): ArrivalPort | undefined;
 }
 
 type Guests = ReturnType<typeof createGuests>;
@@ -66,7 +78,9 @@ export interface VmLeasing extends Omit<Guests, "offer" | "bind"> {
   identifyAttachment(request: AttachRequest): Promise<AttachRequest> | undefined;
   canReuse(pool: Pool): boolean;
   reuseOne(pool: Pool): Promise<boolean>;
-  usePorts(ports: PortKnowledge): void;
+  /** The VM interface that holds the lease, by its namespace or its present port. */
+  interfaceOf(lease: Lease): Promise<VmInterface | undefined>;
+  usePorts(ports: VmPorts): void;
   useDirectory(directory: VmDirectory): void;
 }
 
@@ -80,39 +94,40 @@ export interface VmLeasingOptions {
 export function createVmLeasing({ leasing, pool, closed, guests }: VmLeasingOptions): VmLeasing {
   const { ledger } = leasing;
   const reuse = new EarlyReuse(leasing);
+  let ports: VmPorts | undefined;
   let directory: VmDirectory | undefined;
 
   /** A VM waits for Cocoon only when its name could decide its address. */
-  async function lookUp(
-    vm: VmInterface,
-    hasAddress: boolean,
-    mac?: Mac,
-  ): Promise<CocoonVm | undefined> {
-    if (!hasAddress && vm.nic === 0 && ledger.reservations.count("vm") > 0)
+  async function lookUp(vm: VmInterface, hasAddress: boolean): Promise<CocoonVm | undefined> {
+    if (!hasAddress && vm.nic === 0 && [...ledger.reservations.all()].some(awaitsVm))
       await directory?.waitFor(vm);
-    return directory?.find(vm, mac);
+    return directory?.find(vm);
+  }
+
+  function awaitsVm({ ip, holder }: Reservation): boolean {
+    const lease = ledger.lease(ip);
+    const isInUse =
+      lease?.state === "leased" && (!isOfGuest(lease) || reuse.ports.isPresent(lease.mac));
+    return holder.kind === "vm" && !isInUse;
   }
 
   /** Undefined when the port says nothing about the MAC. Behind a veth, only the peer's MAC is the VM's own. */
-  function identify({
-    mac,
-    port,
-  }: Arrived<OfferRequest>): Promise<CocoonVm | undefined> | undefined {
-    if (port === undefined || directory === undefined) return undefined;
-    const { peer } = port;
-    if (peer !== undefined)
-      return (peer.mac ?? mac) === mac
-        ? directory.behind(peer).then((identity) => learn(mac, identity))
-        : undefined;
-    const vm = vmOfTap(port.name);
-    return vm && learn(mac, { vm });
+  function behind(mac: Mac, port: ArrivalPort | undefined): Promise<PeerIdentity> | undefined {
+    if (port?.peer !== undefined)
+      return (port.peer.mac ?? mac) === mac ? directory?.behind(port.peer) : undefined;
+    const vm = port && vmOfTap(port.name);
+    return vm && Promise.resolve({ vm });
   }
 
-  async function learn(mac: Mac, { container, vm }: PeerIdentity): Promise<CocoonVm | undefined> {
-    if (container !== undefined && addressOfGuest(ledger, pool, mac) === undefined)
-      await leasing.submit("REQUEST", (state) => decideLearnMac(state, container, mac));
-    return vm && lookUp(vm, isKnown(mac), mac);
-  }
+  const identify = ({
+    mac,
+    port,
+  }: Arrived<OfferRequest>): Promise<CocoonVm | undefined> | undefined =>
+    behind(mac, port)?.then(async ({ container, vm }) => {
+      if (container !== undefined && addressOfGuest(ledger, pool, mac) === undefined)
+        await leasing.submit("REQUEST", (state) => decideLearnMac(state, container, mac));
+      return vm && lookUp(vm, isKnown(mac) || ledger.offers.of(mac) !== undefined);
+    });
 
   const isKnown = (mac: Mac): boolean =>
     addressOfGuest(ledger, pool, mac) !== undefined ||
@@ -163,7 +178,16 @@ export function createVmLeasing({ leasing, pool, closed, guests }: VmLeasingOpti
     },
     canReuse: (asked) => reuse.candidate(asked) !== undefined,
     reuseOne: (asked) => reuse.reuseOne(asked),
-    usePorts: (ports) => void (reuse.ports = ports),
+    async interfaceOf(lease) {
+      if (isOfContainer(lease)) return vmOfAttachment(lease.owner, lease.attachment);
+      return isOfGuest(lease)
+        ? (await behind(lease.mac, ports?.portOf?.(lease.mac)))?.vm
+        : undefined;
+    },
+    usePorts(given) {
+      ports = given;
+      reuse.ports = given;
+    },
     useDirectory: (given) => void (directory = given),
   };
 }

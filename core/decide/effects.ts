@@ -26,6 +26,7 @@ export type Verb =
   | "INFORM"
   | "FORGET"
   | "LABEL"
+  | "RESERVE"
   | "SWEEP"
   | "IMPORT"
   | "RECOVER";
@@ -45,6 +46,7 @@ export const effectsOf: Readonly<Record<Verb, readonly EffectKind[]>> = {
   INFORM: ["reply"],
   FORGET: ["persist", "route", "reply", "mirror"],
   LABEL: ["persist", "reply"],
+  RESERVE: ["persist", "reply"],
   SWEEP: ["persist", "route", "mirror"],
   IMPORT: ["persist", "mirror"],
   RECOVER: ["persist", "mirror"],

@@ -10,6 +10,7 @@ import {
   type Reservation,
   type ReservationHolder,
   describeHolder,
+  holderKey,
 } from "#core/ledger/reservations.ts";
 import { userOf, vmNameOf } from "#core/ledger/vm.ts";
 import { isOfPool, placeOfFamily } from "#core/space/pool.ts";
@@ -71,7 +72,7 @@ export function decideReserve(
     return unchanged(
       (request.ip ?? existing.ip) === existing.ip ? existing : alreadyReserved(existing),
     );
-  const own = leasesOfHolder(ledger, pool, holder);
+  const own = leasesByHolder(ledger, pool).get(holderKey(holder)) ?? [];
   const place = placeOfFamily(pool, 4);
   const offered = holder.kind === "mac" ? ledger.offers.of(holder.name) : undefined;
   const cooled = holder.kind === "mac" ? ledger.cooledByGuest(holder.name) : [];
@@ -102,20 +103,24 @@ export function decideUnreserve(ledger: Ledger, ip: Ip): Decision<Reservation | 
   };
 }
 
-/** The holder's IPv4 leases in the pool, newest first. */
-export function leasesOfHolder(
-  ledger: Ledger,
-  pool: Pool,
-  { kind, name }: ReservationHolder,
-): readonly Lease[] {
-  const isHolders = ({ mac, guest, cocoon }: Lease): boolean =>
-    kind === "mac"
-      ? mac === name
-      : guest?.vmID === name || (cocoon?.nic === 0 && cocoon.name === name);
-  return [...ledger.leases()]
-    .filter((lease) => lease.state === "leased" && isHolders(lease))
-    .filter(({ ip }) => ipFamily(ip) === 4 && isOfPool(pool, ip))
-    .toSorted((one, other) => other.sequence - one.sequence);
+/** The pool's IPv4 leases, newest first, under the `holderKey` of each MAC and name by which they can be reserved. */
+export function leasesByHolder(ledger: Ledger, pool: Pool): ReadonlyMap<string, readonly Lease[]> {
+  const groups = new Map<string, Lease[]>();
+  const add = (holder: ReservationHolder, lease: Lease): void => {
+    const key = holderKey(holder);
+    groups.set(
+      key,
+      [...(groups.get(key) ?? []), lease].sort((one, other) => other.sequence - one.sequence),
+    );
+  };
+  for (const lease of ledger.leases()) {
+    const { state, ip, mac, guest, cocoon } = lease;
+    if (state !== "leased" || ipFamily(ip) !== 4 || !isOfPool(pool, ip)) continue;
+    if (mac !== undefined) add({ kind: "mac", name: mac }, lease);
+    if (guest?.vmID !== undefined) add({ kind: "vm", name: guest.vmID }, lease);
+    if (cocoon?.nic === 0) add({ kind: "vm", name: cocoon.name }, lease);
+  }
+  return groups;
 }
 
 /** A lease's holder for messages, with its VM or pod name. */

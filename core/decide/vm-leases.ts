@@ -3,7 +3,7 @@
 import type { Ip, Mac } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
 import type { ReleaseReason } from "#core/events.ts";
-import { type ContainerOwner, type GuestLease, type Lease } from "#core/ledger/lease.ts";
+import type { CocoonVm, ContainerOwner, GuestLease, Lease } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { isCocoonVm } from "#core/ledger/vm.ts";
 import { isOfPool } from "#core/space/pool.ts";
@@ -24,6 +24,28 @@ export function decideReleaseMac(
   const leases = ledger.heldByGuest(mac);
   for (const lease of leases) draft.release(lease, now, reason);
   return draft.decision({ released: leases.map(({ ip }) => ip) });
+}
+
+/** Records which of Cocoon's VMs hold these leases. An address that has changed hands since is left alone. */
+export function decideNameVms(ledger: Ledger, names: ReadonlyMap<Lease, CocoonVm>): Decision<void> {
+  const draft = new Draft(ledger);
+  for (const [{ ip, sequence }, cocoon] of names) {
+    const lease = ledger.lease(ip);
+    if (lease?.state === "leased" && lease.sequence === sequence) draft.put({ ...lease, cocoon });
+  }
+  return draft.decision(undefined);
+}
+
+/** Ends the leases of deleted VMs, unless they were renewed since. */
+export function decideVmsDeleted(
+  ledger: Ledger,
+  leases: readonly Lease[],
+  { now }: DecisionTime,
+): Decision<void> {
+  const draft = new Draft(ledger);
+  for (const lease of leases)
+    if (ledger.lease(lease.ip) === lease) draft.release(lease, now, "vm-deleted");
+  return draft.decision(undefined);
 }
 
 /** Whether a lease may end early once its port is gone, so that another VM gets the address. */

@@ -25,10 +25,6 @@ export class Reservations {
   readonly #byHolder = { mac: new Map<string, Reservation>(), vm: new Map<string, Reservation>() };
   readonly #byLastUser = new Map<string, Reservation>();
 
-  count(kind: ReservationHolder["kind"]): number {
-    return this.#byHolder[kind].size;
-  }
-
   all(): IterableIterator<Reservation> {
     return this.#byIp.values();
   }

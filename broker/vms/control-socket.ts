@@ -1,0 +1,66 @@
+// The Go version's control socket. It has one route, DELETE /v1/leases/{MAC}, which vk-cocoon calls after it deletes a VM.
+
+import { type IncomingMessage, type ServerResponse, createServer } from "node:http";
+import { unescape } from "node:querystring";
+import { type SocketOwner, listenOnSocket } from "#api/socket-file.ts";
+import { type Mac, parseMac } from "#core/address/address.ts";
+import { asError, inWords } from "#core/errors.ts";
+import { SECOND } from "#core/time.ts";
+
+const PREFIX = "/v1/leases/";
+const MAX_CONNECTIONS = 1_024;
+const OWNER: SocketOwner = {
+  name: "another process",
+  flag: "--control-socket",
+  hint: "stop that process, or choose another path with --control-socket",
+};
+
+export interface ControlSocketOptions {
+  readonly path: string;
+  /** Ends the MAC's lease, if it has one, and calls `reply` once that is durable. */
+  readonly release: (mac: Mac, reply: () => void) => Promise<void>;
+  readonly onError: (error: Error) => void;
+}
+
+export async function openControlSocket(options: ControlSocketOptions): Promise<AsyncDisposable> {
+  const limits = { headersTimeout: 5 * SECOND, requestTimeout: 15 * SECOND };
+  const server = createServer(limits, (request, response) => {
+    // Go does not repeat a DELETE that meets an idle connection as the server closes it.
+    response.setHeader("Connection", "close");
+    answer(options, request, response).catch((thrown: unknown) => {
+      options.onError(asError(thrown));
+      if (!response.headersSent)
+        refuse(response, 500, `the lease was not released: ${inWords(thrown)}`);
+    });
+  });
+  server.maxConnections = MAX_CONNECTIONS;
+  const remove = await listenOnSocket(server, options.path, OWNER);
+  server.on("error", options.onError);
+  return {
+    async [Symbol.asyncDispose]() {
+      remove();
+      const force = setTimeout(() => server.closeAllConnections(), SECOND);
+      await server[Symbol.asyncDispose]();
+      clearTimeout(force);
+    },
+  };
+}
+
+async function answer(
+  { release }: ControlSocketOptions,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
+  const [path = ""] = (request.url ?? "").split("?");
+  const usage = `this socket serves only DELETE ${PREFIX}{MAC}`;
+  if (!path.startsWith(PREFIX)) return refuse(response, 404, usage);
+  if (request.method !== "DELETE") return refuse(response.setHeader("Allow", "DELETE"), 405, usage);
+  const mac = parseMac(unescape(path.slice(PREFIX.length)));
+  if (mac === undefined)
+    return refuse(response, 400, "invalid MAC address: give one such as 52:54:00:12:34:56");
+  await release(mac, () => void response.writeHead(204).end());
+}
+
+function refuse(response: ServerResponse, status: number, reason: string): void {
+  response.writeHead(status, { "Content-Type": "text/plain; charset=utf-8" }).end(`${reason}\n`);
+}
