@@ -94,6 +94,8 @@ export interface VmLeasingOptions {
 export function createVmLeasing({ leasing, pool, closed, guests }: VmLeasingOptions): VmLeasing {
   const { ledger } = leasing;
   const reuse = new EarlyReuse(leasing);
+  /** A repeated DISCOVER must not end a second lease. */
+  const makingRoom = new Map<Mac, Promise<boolean>>();
   let ports: VmPorts | undefined;
   let directory: VmDirectory | undefined;
 
@@ -149,9 +151,13 @@ export function createVmLeasing({ leasing, pool, closed, guests }: VmLeasingOpti
   }
 
   /** Another request may take the freed address first. Each round ends a lease, so the rounds are finite. */
-  const offer = (request: OfferRequest): OfferAnswer | Promise<OfferAnswer> =>
-    makeRoom(request)?.then((freed) => (freed ? offer(request) : guests.offer(request))) ??
-    guests.offer(request);
+  function offer(request: OfferRequest): OfferAnswer | Promise<OfferAnswer> {
+    const { mac } = request;
+    const room = makingRoom.get(mac) ?? makeRoom(request)?.finally(() => makingRoom.delete(mac));
+    if (room === undefined) return guests.offer(request);
+    makingRoom.set(mac, room);
+    return room.then((freed) => (freed ? offer(request) : guests.offer(request)));
+  }
 
   return {
     ...guests,

@@ -76,7 +76,7 @@ interface Row {
 }
 
 function answerOf(
-  { copy, damage, back, givenAway }: Restoration,
+  { copy, damage, back, givenAway, reservations }: Restoration,
   { dryRun, quarantine }: { readonly dryRun: boolean; readonly quarantine: boolean },
 ) {
   const rowOf = ({ copied, present }: CopiedLease): Row => {
@@ -87,6 +87,7 @@ function answerOf(
     dryRun,
     copy,
     ...(damage === undefined ? {} : { damage }),
+    ...(reservations === 0 ? {} : { reservations }),
     back: back.map(rowOf),
     givenAway: givenAway.map((lease): Row => {
       const row = rowOf(lease);
@@ -96,7 +97,7 @@ function answerOf(
 }
 
 function inWords(
-  { dryRun, copy, damage, back, givenAway }: ReturnType<typeof answerOf>,
+  { dryRun, copy, damage, back, givenAway, reservations }: ReturnType<typeof answerOf>,
   limit: number,
   now: number,
 ): string {
@@ -116,5 +117,6 @@ function inWords(
     rows.length === 0 ? "" : table,
     rows.length > limit ? `and ${rows.length - limit} more: --output wide\n` : "",
     `${back.length} come back, ${givenAway.length} were given to others since\n`,
+    reservations === undefined ? "" : `reservations that come back: ${reservations}\n`,
   ].join("");
 }

@@ -109,7 +109,9 @@ export function decideBind(
   const held = ledger
     .heldByGuest(mac)
     .find((lease) => lease.pool === pool.name && ipFamily(lease.ip) === family);
-  if (held !== undefined && held.ip !== ip && mode !== "selecting" && mode !== "rapid-commit") {
+  const found = ledger.foundWithMac(mac).find((lease) => lease.ip === ip);
+  const mayMove = mode === "selecting" || mode === "rapid-commit" || found !== undefined;
+  if (held !== undefined && held.ip !== ip && !mayMove) {
     return refuse("the guest's lease is for another address");
   }
   const reserved = reservedAddress(ledger, pool, mac, request.cocoon);
@@ -122,7 +124,10 @@ export function decideBind(
   if (request.additional === true && isOfLastTenth(ledger, pool, ip))
     return refuse("the last tenth of the pool is kept for the first MAC of each port");
   const draft = new Draft(ledger);
-  if (held !== undefined && held.ip !== ip) draft.release(held, moment.now, "moved");
+  // A VM that was found with two addresses shows here which one is from DHCP. It still uses the other.
+  if (held !== undefined && found !== undefined)
+    draft.put({ ...found, ip: held.ip, sequence: draft.nextSequence() });
+  else if (held !== undefined && held.ip !== ip) draft.release(held, moment.now, "moved");
   const renewed = held?.ip === ip;
   const lease = leaseFor(draft, pool, request, held, moment.now);
   draft.put(lease);

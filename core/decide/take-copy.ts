@@ -12,6 +12,8 @@ export interface TakenCopy {
   readonly back: readonly CopiedLease[];
   /** Leases of the copy whose address was given to another since. */
   readonly givenAway: readonly CopiedLease[];
+  /** How many reservations came back. One whose holder or address has a newer reservation does not. */
+  readonly reservations: number;
 }
 export interface CopiedLease {
   readonly copied: Lease;
@@ -58,7 +60,9 @@ export function takeCopy(
         records.set(key, { kind: "lease", lease: quarantined(lease.present, quarantineAt) });
     }
   }
-  return { records: [...records.values()], back, givenAway };
+  const all = [...records.values()];
+  const reservations = all.filter(({ kind }) => kind === "reservation").length - reserved.size;
+  return { records: all, back, givenAway, reservations };
 }
 
 /** The one who has an address, or whose release is remembered: where else the copy saw him is over. */

@@ -7,6 +7,7 @@ import type { Lease } from "#core/ledger/lease.ts";
 import { QUARANTINE_TIME } from "#core/limits.ts";
 import type { NamespaceState } from "#core/ports.ts";
 import type { ForgetAnswer } from "#api/contract.ts";
+import { fakeHandlers } from "#test/api/fake-handlers.ts";
 import { createApiHandlers } from "#broker/api-handlers.ts";
 import { type UsageOptions, usageOf } from "#broker/reconcile/usage.ts";
 import {
@@ -55,6 +56,7 @@ function broker(shown: {
     throw new Error("not asked here");
   };
   const handlers = createApiHandlers({
+    vmServices: fakeHandlers().handlers,
     ...services,
     clock: { ahead: () => 0 },
     pool: pool(),
