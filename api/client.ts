@@ -5,6 +5,12 @@ import * as z from "zod/mini";
 import { BrokerError, type ErrorCode, errorCodes } from "#core/errors.ts";
 import { linesOf, parseJson, readText } from "./answer-text.ts";
 import {
+  type ReservationAnswer,
+  type ReservationRequest,
+  reservationAnswer,
+  reservationsAnswer,
+} from "./reservations.ts";
+import {
   RECENT_TOLD,
   type AddressAnswer,
   type ForgetAnswer,
@@ -46,6 +52,9 @@ export interface ApiClient {
     ip: string,
     wish?: { readonly sequence?: number; readonly force?: boolean },
   ): Promise<ForgetAnswer>;
+  reservations(): Promise<readonly ReservationAnswer[]>;
+  reserve(request: ReservationRequest): Promise<ReservationAnswer>;
+  unreserve(ip: string): Promise<ReservationAnswer>;
   /** Says which virtual machine the guest on this address is; with an empty text, that nobody knows. */
   labelGuest(ip: string, vmID: string): Promise<LabelAnswer>;
   /** Compares the ledger with what is there; with `repair` the differences are mended. */
@@ -95,6 +104,12 @@ export function createApiClient(socketPath: string): ApiClient {
         `/v1/leases/${encodeURIComponent(ip)}?${wish.toString()}`,
       );
     },
+    reservations: async () =>
+      (await call(reservationsAnswer, "GET", "/v1/reservations")).reservations,
+    reserve: (request) =>
+      call(reservationAnswer, "POST", "/v1/reservations", { body: JSON.stringify(request) }),
+    unreserve: (ip) =>
+      call(reservationAnswer, "DELETE", `/v1/reservations/${encodeURIComponent(ip)}`),
     labelGuest: (ip, vmID) =>
       call(labelAnswer, "PUT", `/v1/leases/${encodeURIComponent(ip)}/vm`, {
         body: JSON.stringify({ vmID }),

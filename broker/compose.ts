@@ -50,6 +50,7 @@ import { type Served, createServed } from "#broker/setup/served.ts";
 import { createUplinks, withNicNames } from "#broker/setup/recorded-uplinks.ts";
 import { Health } from "#broker/telemetry/health.ts";
 import { createTelemetry } from "#broker/telemetry/telemetry.ts";
+import { createVmServices } from "#broker/vms/vm-services.ts";
 import { type ServicesOptions, createServices } from "./services.ts";
 import { openAdapters } from "./adapters.ts";
 import { openDhcp } from "./open-dhcp.ts";
@@ -149,6 +150,7 @@ async function recover(host: Host): Promise<void> {
 /** The node as it must be before anybody is served, and the tasks that keep it so. */
 async function setUp(host: Host, opened: AsyncDisposableStack) {
   const { config, services, telemetry } = host;
+  const vmServices = createVmServices({ ...host, namespaceId });
   host.notifier.status("setting up the node");
   const node = await setUpNode(host, opened);
   const dhcp = await openDhcp({ ...host, ...node }, opened);
@@ -212,6 +214,7 @@ async function setUp(host: Host, opened: AsyncDisposableStack) {
     cluster: () => membership?.view(),
     usageOf: (lease: Lease) => usageOf({ ...leased, ...node.onBridge }, lease),
     watchKernel: () => openWatch({ ownPort: host.netlink.port, onChange, trouble }),
+    vmServices,
     fsck: createFsck({
       ...leased,
       leaseFile: config.leaseFile,
@@ -232,6 +235,7 @@ async function setUp(host: Host, opened: AsyncDisposableStack) {
       after(routeKeeper.tried, services.mirroring),
       after(routeKeeper.tried, createUseKeeper({ ...leased, log: telemetry.log, routeKeeper })),
       services.spooler,
+      vmServices.cocoon,
       routeKeeper,
       dhcp.server,
       conflists,

@@ -24,6 +24,7 @@ import { registerProblems } from "#broker/telemetry/problem-metrics.ts";
 import { listProblems } from "#broker/telemetry/problems.ts";
 import { watchRefusals } from "#broker/telemetry/refusals.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
+import type { VmServices } from "#broker/vms/vm-services.ts";
 import type { Lease } from "#core/ledger/lease.ts";
 import type { Config } from "#config/load.ts";
 import { parseListen } from "#config/value-kinds.ts";
@@ -49,6 +50,7 @@ export interface ReadyNode {
   readonly services: Services;
   readonly routes: Pick<RouteTable, "stands">;
   readonly fsck: Fsck;
+  readonly vmServices: VmServices;
   readonly dhcp: DhcpCounters;
   readonly rogueServers: () => readonly RogueServer[];
   /** Undefined on a node without a central store. */
@@ -85,6 +87,7 @@ export async function serve(node: ReadyNode, signal: AbortSignal): Promise<void>
   registerProblems(metrics.registry, problems, () => node.history.forecast());
   metrics.observe(() => gaugesOf(node));
   listeners.use(await startApiServer({ path: config.socket, handlers, onError }));
+  listeners.use(await node.vmServices.listen());
   listeners.use(node.watchKernel());
   const metricsDoor = listeners.use(createMetricsDoor(node));
   await metricsDoor.begin(signal);

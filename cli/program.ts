@@ -25,6 +25,7 @@ import { nodeCommand } from "#cli/commands/node.ts";
 import { nodesCommand } from "#cli/commands/nodes.ts";
 import { allocationsCommand, claimsCommand, poolsCommand } from "#cli/commands/pools.ts";
 import { reclaimCommand } from "#cli/commands/reclaim.ts";
+import { reserveCommand } from "#cli/commands/reserve.ts";
 import { restoreCommand } from "#cli/commands/restore.ts";
 import { serveCommand } from "#cli/commands/serve.ts";
 import { statusCommand } from "#cli/commands/status.ts";
@@ -37,7 +38,14 @@ import type { Context } from "./context.ts";
 /** NEW COMMAND: one file in commands/ and one line here, under the heading that help shows it with. */
 const commands: Readonly<Record<string, readonly ((context: Context) => Command)[]>> = {
   "Set a node up:": [initCommand, adoptCommand, takeoverCommand, installCommand, conflistCommand],
-  "Run and watch:": [daemonCommand, statusCommand, leasesCommand, whyCommand, eventsCommand],
+  "Run and watch:": [
+    daemonCommand,
+    statusCommand,
+    leasesCommand,
+    reserveCommand,
+    whyCommand,
+    eventsCommand,
+  ],
   "See and manage all nodes:": [
     clusterCommand,
     nodesCommand,

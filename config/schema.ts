@@ -17,6 +17,7 @@ import {
   plainName,
   setting,
 } from "./value-kinds.ts";
+import { vmSettings } from "./vm-settings.ts";
 import { clusterSettings } from "./cluster-settings.ts";
 import { operatorSettings } from "./operator-settings.ts";
 import { serverSettings } from "./server-settings.ts";
@@ -94,6 +95,7 @@ export const settings = {
     meaning: "The broker's Unix socket (mode 0600).",
     usedBy: nodeCommands,
   }),
+  ...vmSettings,
   bridge: setting("text", "bridge", z._default(interfaceName, "cni0"), {
     placeholder: "name",
     meaning: "The bridge that containers and guests are plugged into.",

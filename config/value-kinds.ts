@@ -19,6 +19,7 @@ export const nodeCommands = [
   "restore",
   "install",
   "leases",
+  "reserve",
   "why",
   "events",
 ] as const;

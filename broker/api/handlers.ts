@@ -12,6 +12,7 @@ import type {
   StatusAnswer,
 } from "#api/contract.ts";
 import type { EventSource } from "#api/event-stream.ts";
+import type { ReservationHandlers } from "#api/reservations.ts";
 
 export interface ForgetWish {
   /** Only if that is still the lease. */
@@ -40,6 +41,7 @@ export interface ApiHandlers extends EventSource {
     wish: ForgetWish,
     send: (answer: ForgetAnswer) => Promise<void>,
   ): Promise<void>;
+  readonly reservations: ReservationHandlers;
   /** Says which virtual machine a guest is. `send` is as for {@link cni}. */
   labelGuest(ip: Ip, vmID: string, send: (answer: LabelAnswer) => Promise<void>): Promise<void>;
   /** Compares the ledger with what is there, and mends the differences when asked to. */

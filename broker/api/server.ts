@@ -133,6 +133,12 @@ async function answer(
       return handlers.forgetLease(addressOf(match.argument), wishOf(match.query), (forgotten) =>
         sendWhole(response, forgotten),
       );
+    case "reservations":
+      return sendJson(response, 200, { reservations: handlers.reservations.list() });
+    case "reserve":
+      return handlers.reservations.add(await readJson(request), (one) => sendWhole(response, one));
+    case "unreserve":
+      return handlers.reservations.remove(match.argument, (one) => sendWhole(response, one));
     case "labelGuest":
       return handlers.labelGuest(
         addressOf(match.argument),

@@ -141,6 +141,11 @@ export function fakeHandlers(leases: Iterable<LeaseAnswer> = [lease, guest]) {
         quarantined: force,
       });
     },
+    reservations: {
+      list: () => [{ ip: guest.ip, mac: guest.mac, state: "leased" }],
+      add: (_body, send) => send({ ip: guest.ip, mac: guest.mac, state: "leased" }),
+      remove: (ip, send) => send({ ip, mac: guest.mac, state: "removed" }),
+    },
     labelGuest: (ip, vmID, send) => send({ ip, owner: guest.owner, vmID }),
     subscribe: (listener) => {
       listeners.add(listener);

@@ -8,6 +8,7 @@ import * as guests from "./guest-scenarios.ts";
 import { unroutedPromises } from "#test/kit/contradictions.ts";
 import { type CrashPoint, coverageTable, crashPoints, nameOf } from "#test/kit/crash-points.ts";
 import { readMirror } from "./mirror-file.ts";
+import { reserving } from "./reserve-scenario.ts";
 import type { Scenario, Scenarios } from "./scenario.ts";
 import * as starts from "./start-scenarios.ts";
 import { type LeasingNode, startLeasingNode } from "#test/kit/leasing-node.ts";
@@ -26,6 +27,7 @@ const scenarios: Scenarios = {
   INFORM: guests.inform,
   FORGET: containers.forgetting,
   LABEL: guests.labelling,
+  RESERVE: reserving,
   SWEEP: guests.sweep,
   IMPORT: starts.importing,
   RECOVER: starts.recovering,

@@ -103,7 +103,9 @@ export async function startBroker(setting: BrokerSetting): Promise<BrokerProcess
     ended: () => current().exit(),
     logs,
     async start() {
-      const options = setting.env === undefined ? {} : { env: setting.env };
+      // As a variable, because older releases refuse the flag.
+      const cocoon = { COCOON_NET_COCOON_SOCKET: join(setting.folder, "cocoond.sock") };
+      const options = { env: { ...cocoon, ...setting.env } };
       const process = setting.namespace.spawn([...command, ...flags], options);
       runs.push(process);
       await waitFor(() => isReady(process, paths.socket, logs), {
