@@ -86,7 +86,7 @@ export function nodeView(source: NodeSource): (query: Query) => Promise<View> {
       ...mapped,
       title: source.name,
       now: clock.now() + clock.ahead(),
-      summary: `${leased} of ${size} addresses leased, ${free} free. Forecast: ${history.forecast().text}`,
+      summary: `${leased} of ${size} addresses leased, ${free} free; ${history.forecast().text}.`,
       problems: await source.problems(),
       earlier: await pastLeases(subject && JSON.stringify([subject, present]), () =>
         earlierOf(subject),
@@ -102,7 +102,7 @@ function* holdersOf({ ledger, clock, portOf }: NodeSource): Iterable<Holder> {
     const { ip, mac, state, guest } = lease;
     if (state === "cooling" && ledger.reservations.at(ip) !== undefined) continue;
     const place = state === "leased" && mac !== undefined ? portOf(mac) : undefined;
-    const name = nameOf(lease) ?? describeOwner(lease.owner);
+    const name = state === "leased" ? (nameOf(lease) ?? describeOwner(lease.owner)) : "no holder";
     yield {
       ip,
       kind: kindOf(lease),

@@ -1,13 +1,16 @@
 // The pools of all projects as rows of a tree: each pool is followed by its children.
 
-import { keyOf } from "#core/ipam/identity.ts";
+import { keyOf, poolAt } from "#core/ipam/identity.ts";
 import type { Item, Objects } from "#serve/objects.ts";
 import type { Usage } from "#web/view.ts";
 
 export function poolRows(objects: Pick<Objects, "list">): readonly Usage[] {
   const { items } = objects.list("pools");
   const keys = new Set(items.map(keyOf));
-  const children = Map.groupBy(items, ({ from = "" }) => (keys.has(from) ? from : ""));
+  const children = Map.groupBy(items, ({ from, project, object }) => {
+    const parent = from ?? keyOf(poolAt(project, object.spec.parentPoolRef?.name ?? ""));
+    return keys.has(parent) && object.status.allocatedCIDR !== undefined ? parent : "";
+  });
   const below = (parent: string, depth: number): readonly Usage[] =>
     (children.get(parent) ?? []).flatMap((pool) => [
       rowOf(pool, depth),

@@ -55,7 +55,7 @@ test("an operator sees nodes, their addresses and the tree of pools", async () =
   await signIn(
     (await readFile(join(node.paths.state, "serve", OPERATOR_TOKEN_FILE), "utf8")).trim(),
   );
-  await table("Pools").toMatch(/site\s.*16384 of 65536\s+└ rack/s);
+  await table("Pools").toMatch(/└ node-node.*site\s.*16384 of 65536\s+└ rack/s);
   await table("Nodes").toMatch(/node\s+Ready\s+10\.94\.0\.0\/24/);
   await page.getByRole("link", { name: "node", exact: true }).click();
   await table("Holders").toContain(ip);

@@ -11,7 +11,7 @@ import { audit, openBrowser, openPage } from "./browser.ts";
 
 const URL = "http://127.0.0.1:8080/";
 const daemon = ["--web-addr", ":8080"];
-const MARKUP = "<img/src=x>";
+const MARKUP = "<img>";
 
 test("the page answers the five questions", async () => {
   await using node = await startNode({ subnet: "172.20.7.0/25", daemon });
@@ -75,7 +75,7 @@ test("the page answers the five questions", async () => {
   // When will the pool run out, and how do I enlarge it?
   await configure([await addPod("markup", MARKUP)]);
   await addHolders(80, 125);
-  await text(".health").toMatch(/125 of 125.*Forecast.*full.*cocoon-net pool add/s);
+  await text(".health").toMatch(/125 of 125.*full.*cocoon-net pool add/s);
   await page.emulateMedia({ colorScheme: "dark" });
   expect(await audit(page, "full")).toEqual([]);
 
