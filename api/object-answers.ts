@@ -8,6 +8,7 @@ const metadata = z.looseObject({
   namespace: z.optional(z.string()),
   uid: z.optional(z.string()),
   resourceVersion: z.optional(z.string()),
+  finalizers: z.optional(z.array(z.string())),
   labels: z.optional(z.record(z.string(), z.string())),
 });
 /** Any object; whoever needs a field of its spec or status reads it with a schema of his own. */

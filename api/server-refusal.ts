@@ -9,6 +9,9 @@ const refusal = z.object({
   kind: z.literal("Status"),
   message: z.string(),
   reason: z.optional(z.string()),
+  details: z.optional(
+    z.object({ causes: z.optional(z.array(z.object({ reason: z.optional(z.string()) }))) }),
+  ),
 });
 
 interface Meaning {
@@ -43,9 +46,11 @@ const meanings: Readonly<Record<number, Meaning>> = {
   405: IN_USE,
   409: IN_USE,
   413: CORRECT_IT,
+  414: CORRECT_IT,
   415: CORRECT_IT,
   422: CORRECT_IT,
   429: { code: "overloaded", hint: "repeat after a moment" },
+  431: CORRECT_IT,
   503: NOT_NOW,
   504: NOT_NOW,
   507: {
@@ -56,7 +61,9 @@ const meanings: Readonly<Record<number, Meaning>> = {
 
 export function refusalOf(status: number, text: string): BrokerError {
   const parsed = z.safeParse(refusal, parseJson(text));
-  const { code, hint }: Meaning = meanings[status] ?? {
+  // Server-side apply reports addresses in use as 422. The exit code is that of a conflict.
+  const isInUse = parsed.data?.details?.causes?.[0]?.reason === "FieldValueDuplicate";
+  const { code, hint }: Meaning = meanings[isInUse ? 409 : status] ?? {
     code: "internal",
     hint: "report this with the server's log: journalctl -u cocoon-net-serve",
   };

@@ -3,17 +3,13 @@
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 import { type Answer, PoolsClient } from "./pools-client.ts";
 
-/** Until both sides are compiled: as fast as they can, also where they are measured in step. */
+/** Until both sides are compiled. */
 const WARM_MS = 3_000;
 const MEASURED_MS = 2_000;
-/** Ten clients in step ask 200 times a second. */
-const STEP_MS = 50;
 const POOLS = 5;
-const PROJECTS = 1_000;
-const LISTED = 1_000;
+const FILLED = 50_000;
 /** Claims that all clients have together. */
 const HELD = 100;
 const API = "/apis/ipam.cocoonstack.io/v1alpha1";
@@ -34,8 +30,8 @@ interface Claim {
   readonly project?: string;
 }
 
-const makePool = (name: string, spec: object, project = PLATFORM): Promise<Answer> =>
-  operator.ask("POST", `/projects/${project}${API}/ippools`, { metadata: { name }, spec });
+const makePool = (name: string, spec: object): Promise<Answer> =>
+  operator.ask("POST", `/projects/${PLATFORM}${API}/ippools`, { metadata: { name }, spec });
 
 const claim = (client: PoolsClient, { project = PLATFORM, ...asked }: Claim): Promise<Answer> =>
   client.ask("POST", `/projects/${project}${CLAIMS}`, {
@@ -48,14 +44,13 @@ const release = (client: PoolsClient, { name, project = PLATFORM }: Claim): Prom
 
 type Task = (client: PoolsClient, name: string, number: number) => Promise<Answer>;
 
-/** So many clients, each asking again as soon as it is answered; with `step` all at once, and then all again after so long. */
-async function load(clients: number, status: number, task: Task, step = 0): Promise<number[]> {
+/** So many clients, each asking again as soon as it is answered. */
+async function load(clients: number, status: number, task: Task): Promise<number[]> {
   const connected = await Promise.all(Array.from({ length: clients }, connect));
   const from = performance.now() + WARM_MS;
   const times: number[] = [];
   const work = async (client: PoolsClient, own: number): Promise<void> => {
     for (let number = own; performance.now() < from + MEASURED_MS; number += 1) {
-      if (step > 0 && performance.now() > from) await delay(step - (performance.now() % step));
       const began = performance.now();
       const answer = await task(client, `c-${process.pid}-${own}-${number}`, number);
       if (answer.status !== status) throw new Error(answer.text);
@@ -84,7 +79,7 @@ async function takeTurn(client: PoolsClient, asked: Claim): Promise<Answer> {
 }
 
 /** Blocks of five pools, a tenth of them for another project than the pools'. */
-async function claims(clients: number, step?: number): Promise<number[]> {
+async function claims(clients: number): Promise<number[]> {
   const shared = { visibility: "shared", allowedProjects: ["*"] };
   for (let pool = 0; pool < POOLS; pool += 1)
     await makePool(`p${pool}`, { cidr: `10.${pool}.0.0/16`, ...shared });
@@ -92,73 +87,39 @@ async function claims(clients: number, step?: number): Promise<number[]> {
     const project = number % 10 === 0 ? "other" : PLATFORM;
     return takeTurn(client, { name, pool: `p${number % POOLS}`, prefixLength: 28, project });
   };
-  return load(clients, 201, task, step);
+  return load(clients, 201, task);
 }
 
-async function lists(readers: number): Promise<number[]> {
-  await makePool("listed", { cidr: "10.8.0.0/16" });
-  for (let number = 0; number < LISTED; number += 1)
-    await claim(operator, { name: `l${number}`, pool: "listed", prefixLength: 32 });
-  return load(readers, 200, (client) => client.ask("GET", `${API}/ipclaims`));
-}
-
-const shapes: Readonly<Record<string, () => Promise<number[]>>> = {
-  claims: () => claims(10),
-  "claims-in-step": () => claims(10, STEP_MS),
-  "claims-1": () => claims(1),
-  "claims-64": () => claims(64),
-  /** Each project has a pool of its own. */
-  async "claims-projects"() {
-    for (let number = 0; number < PROJECTS; number += 1)
-      await makePool("own", { cidr: `10.${number >> 8}.${number & 255}.0/24` }, `t${number}`);
-    return load(64, 201, (client, name, number) => {
-      const project = `t${(number * 7) % PROJECTS}`;
-      return takeTurn(client, { name, pool: "own", prefixLength: 28, project });
-    });
-  },
-  async refusals() {
-    const full = { pool: "full", prefixLength: 32 };
-    await makePool("full", { cidr: "10.9.0.0/32" });
-    await claim(operator, { name: "holder", ...full });
-    return load(20, 507, (client, name) => claim(client, { name, ...full }));
-  },
-  list: () => lists(1),
-  "list-10": () => lists(10),
-  "list-100": () => lists(100),
-  /** From asking for a claim to hearing of it by a watch. */
-  async watch() {
-    await makePool("watched", { cidr: "10.7.0.0/16" });
-    let heard = "";
-    let look = (): void => undefined;
-    operator.hear((part) => {
-      heard += part;
-      look();
-    });
-    operator.send("GET", `${API}/ipclaims?watch=1`);
-    return load(1, 201, async (client, name) => {
-      const began = performance.now();
-      const told = new Promise<number>((resolve) => {
-        look = () => {
-          if (heard.includes(`"name":"${name}"`)) resolve(performance.now() - began);
-        };
+/** Creates claims and keeps them all. */
+async function fill(clients: number): Promise<number[]> {
+  await makePool("large", { cidr: "10.8.0.0/16" });
+  const times: number[] = [];
+  let next = 0;
+  const work = async (): Promise<void> => {
+    const client = await connect();
+    while (next < FILLED) {
+      const answer = await claim(client, {
+        name: `machine-${next++}`,
+        pool: "large",
+        prefixLength: 32,
       });
-      const asked = { name, pool: "watched", prefixLength: 32 };
-      const answer = await claim(client, asked);
-      const took = await told;
-      heard = "";
-      await release(client, asked);
-      return { ...answer, took };
-    });
-  },
-};
+      if (answer.status !== 201) throw new Error(answer.text);
+      times.push(answer.took);
+    }
+  };
+  await Promise.all(Array.from({ length: clients }, work));
+  return times;
+}
 
-const times = ((await shapes[shape]?.()) ?? []).toSorted((one, other) => one - other);
+const times = (await (shape === "fill" ? fill(32) : claims(10))).toSorted(
+  (one, other) => one - other,
+);
 const part = (share: number): number => times[Math.floor(times.length * share)] ?? NaN;
 const figures = {
   "p50, ms": part(0.5),
   "p95, ms": part(0.95),
   "p99, ms": part(0.99),
-  "a second": (times.length * 1e3) / MEASURED_MS,
+  ...(shape === "fill" ? {} : { "a second": (times.length * 1e3) / MEASURED_MS }),
 };
 process.stdout.write(JSON.stringify(figures));
 process.exit();

@@ -30,65 +30,65 @@ export const serverSettings = {
   tokenFile: setting("text", "token-file", z.optional(path), {
     placeholder: "path",
     fallback: "none: the socket needs no token",
-    meaning: "File with the token that the server knows you by.",
+    meaning: "File with your bearer token.",
     usedBy: [...serverCommands, "kubeconfig"],
   }),
   ca: setting("text", "ca", z.optional(path), {
     placeholder: "path",
-    fallback: "the usual authorities",
-    meaning: "The server's certificate, or that of its authority (PEM); no other is trusted then.",
+    fallback: "the public CAs",
+    meaning: "The only CA or server certificate to trust (PEM).",
     usedBy: [...serverCommands, "kubeconfig"],
   }),
   project: setting("text", "project", z.optional(projectName), {
     placeholder: "name",
-    fallback: "that of the token; operators see all",
-    meaning: "The project whose pools and claims are meant; -: the platform's own.",
+    fallback: "the token's project; operators see all",
+    meaning: "The project to work in; - is the platform.",
     usedBy: [...serverCommands, "kubeconfig"],
   }),
   listen: setting("text", "listen", z._default(listenAddress, "127.0.0.1:7443"), {
     placeholder: "address",
-    meaning: "Where pools and claims are served over TLS, to those who are known; empty disables.",
+    meaning: "TLS address of the pools server; empty disables it.",
     usedBy: ["serve", "kubeconfig"],
   }),
   serveSocket: setting("text", "serve-socket", z._default(path, "/run/cocoon-net/serve.sock"), {
     placeholder: "path",
-    meaning: "The same server's Unix socket (mode 0600), whose users are operators.",
+    meaning: "Unix socket of the pools server (mode 0600). Its users are operators.",
     usedBy: serve,
   }),
   tlsCert: setting("text", "tls-cert", z.optional(path), {
     placeholder: "path",
-    fallback: "one of its own, renewed in time",
+    fallback: "generated and renewed automatically",
     meaning: "The server's certificate with its chain (PEM); read again when it changes.",
     usedBy: serve,
   }),
   tlsKey: setting("text", "tls-key", z.optional(path), {
     placeholder: "path",
-    fallback: "that of its own certificate",
+    fallback: "generated",
     meaning: "The key of --tls-cert (PEM).",
     usedBy: serve,
   }),
   tlsNames: setting("list", "tls-names", z._default(listOf(z.union([ipAddress, plainName])), []), {
     placeholder: "name,...",
     fallback: "localhost, the host's name, and the address of --listen",
-    meaning: "Further names and addresses that the server's own certificate is good for.",
+    meaning: "Additional names and addresses for the generated certificate.",
     usedBy: serve,
   }),
   tokens: setting("text", "tokens", z.optional(path), {
     placeholder: "path",
     fallback: "serve/tokens in the state folder",
-    meaning: "Who is known by a token: hash, user, role and project, a line each (docs/serve.md).",
+    meaning: "File of bearer tokens: hash, user, role and project on each line (docs/pools.md).",
     usedBy: serve,
   }),
   clientCa: setting("text", "client-ca", z.optional(path), {
     placeholder: "path",
     fallback: "none",
-    meaning: "Authorities (PEM) whose certificates say who a client is: CN the user, O the groups.",
+    meaning: "CAs (PEM) for client certificates. CN is the user, O the groups.",
     usedBy: serve,
   }),
   requestheaderCa: setting("text", "requestheader-ca", z.optional(path), {
     placeholder: "path",
-    fallback: "none: X-Remote-* is never believed",
-    meaning: "Authorities (PEM) of a Kubernetes API server that passes its users' requests on.",
+    fallback: "none: X-Remote-* headers are ignored",
+    meaning: "CAs (PEM) of a Kubernetes API server that forwards requests.",
     usedBy: serve,
   }),
   requestheaderAllowedNames: setting(
@@ -97,8 +97,7 @@ export const serverSettings = {
     z._default(listOf(plainName), ["front-proxy-client"]),
     {
       placeholder: "name,...",
-      meaning:
-        "The common names that such an API server's certificate may have; an empty list: any.",
+      meaning: "Common names accepted in that API server's certificate; an empty list accepts any.",
       usedBy: serve,
     },
   ),
@@ -109,7 +108,29 @@ export const serverSettings = {
     {
       placeholder: "key",
       meaning:
-        "The user's extra that names the project, as X-Remote-Extra-… brings it; empty: that API server's roles alone decide.",
+        "The X-Remote-Extra-… key that names a user's project. If empty, only Kubernetes RBAC decides.",
+      usedBy: serve,
+    },
+  ),
+  kubernetesApi: setting(
+    "text",
+    "kubernetes-api",
+    z.optional(z.url({ protocol: /^https$/, error: "is not an https:// URL" })),
+    {
+      placeholder: "url",
+      fallback: "none: only system:masters may",
+      meaning:
+        "The Kubernetes API server to ask whether a forwarded server-side apply may create an object.",
+      usedBy: serve,
+    },
+  ),
+  kubernetesCredentials: setting(
+    "text",
+    "kubernetes-credentials",
+    z._default(path, "/var/run/secrets/kubernetes.io/serviceaccount"),
+    {
+      placeholder: "path",
+      meaning: "Folder with the token and ca.crt for --kubernetes-api.",
       usedBy: serve,
     },
   ),

@@ -13,6 +13,7 @@ import type { Config } from "#config/load.ts";
 import { parseListen } from "#config/value-kinds.ts";
 import { webListenerOf } from "#config/web-settings.ts";
 import { type BrokerError, toBrokerError } from "#core/errors.ts";
+import { createAccessReview } from "#serve/access/access-review.ts";
 import { type Access, openAccess } from "#serve/access/open-access.ts";
 import type { Audit } from "#serve/access/audit.ts";
 import { type BooksSurroundings, openBooks } from "#serve/books/open-books.ts";
@@ -41,7 +42,7 @@ export async function startServer(config: Config): Promise<Access> {
     if ("item" in answer && answer.made === true) audit?.changed(task, answer);
   };
   const objects = opening.use(await openBooks(central, { ...surroundings, done }));
-  const { listen } = config;
+  const { listen, kubernetesApi: url, kubernetesCredentials: credentials } = config;
   const access = opening.use(
     await openAccess({
       trust: { ...config, folder: config.serveFolder, names: namesOf(config) },
@@ -51,6 +52,9 @@ export async function startServer(config: Config): Promise<Access> {
       api: (observed, signal) =>
         createApi({
           objects: observed,
+          mayCreate: createAccessReview(
+            url === undefined ? undefined : { url, credentials, trouble },
+          ),
           check: () => objects.check(),
           signal,
           onError: (thrown) => trouble(toBrokerError(thrown)),

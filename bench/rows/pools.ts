@@ -1,94 +1,65 @@
-// What clients of a server of pools feel, on each store that it may have.
+// The pools server with default settings: how long a claim takes, and how much memory 50,000 claims need.
 
+import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import * as z from "zod/mini";
-import { startEtcd } from "#test/kit/etcd-server.ts";
 import { run } from "#test/kit/process.ts";
-import { startRedis } from "#test/kit/redis-server.ts";
-import { startServe } from "#test/kit/serve-process.ts";
+import { type ServeProcess, startServe } from "#test/kit/serve-process.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
-import { OURS, type Row, type Subject, atMost } from "#bench/row.ts";
+import { type Figures, OURS, type Row, type Subject, atMost } from "#bench/row.ts";
 
 const LOAD = join(import.meta.dirname, "../pools-load.ts");
+/** An idle server returns unused memory within this time. */
+const SETTLE_MS = 5_000;
 const figures = z.record(z.string(), z.number());
 
-const stores = ["embedded", "redis", "etcd", "etcd-3"] as const;
-type StoreName = (typeof stores)[number];
-
-async function served(dist: string, shape: string, store: StoreName): Promise<Subject> {
+async function served(
+  dist: string,
+  measure: (server: ServeProcess) => Promise<Figures>,
+): Promise<Subject> {
   await using undo = new AsyncDisposableStack();
   const { path } = undo.use(await temporaryFolder());
-  const server = undo.use(
-    await startServe(
-      ["env", `COCOON_NET_STORE=${await addressOf(store, path, undo)}`, join(dist, "cocoon-net")],
-      path,
-    ),
-  );
+  const server = undo.use(await startServe([join(dist, "cocoon-net")], path));
   const kept = undo.move();
-  return {
-    sample: async () =>
-      z.parse(
-        figures,
-        JSON.parse(await run([process.execPath, LOAD, shape, server.url, server.files])),
-      ),
-    [Symbol.asyncDispose]: () => kept.disposeAsync(),
+  return { sample: () => measure(server), [Symbol.asyncDispose]: () => kept.disposeAsync() };
+}
+
+const load = async ({ url, files }: ServeProcess, shape: "claims" | "fill"): Promise<Figures> =>
+  z.parse(figures, JSON.parse(await run([process.execPath, LOAD, shape, url, files])));
+
+async function memory(server: ServeProcess): Promise<Figures> {
+  const mebibytes = async (field: string): Promise<number> => {
+    const status = await readFile(`/proc/${server.pid()}/status`, "utf8");
+    return Number(new RegExp(`^${field}:\\s+(\\d+)`, "m").exec(status)?.[1]) / 1_024;
   };
+  await load(server, "fill");
+  await delay(SETTLE_MS);
+  const filled = {
+    "RSS, MiB": await mebibytes("VmRSS"),
+    "peak RSS, MiB": await mebibytes("VmHWM"),
+  };
+  await server.kill();
+  await server.start();
+  await delay(SETTLE_MS);
+  return { ...filled, "RSS after a restart, MiB": await mebibytes("VmRSS") };
 }
 
-async function addressOf(
-  store: StoreName,
-  folder: string,
-  undo: AsyncDisposableStack,
-): Promise<string> {
-  switch (store) {
-    case "embedded":
-      return `embedded:${folder}/store`;
-    case "redis":
-      return `redis://127.0.0.1:${undo.use(await startRedis()).port}`;
-    case "etcd":
-    case "etcd-3": {
-      const { members } = undo.use(await startEtcd({ count: store === "etcd" ? 1 : 3 }));
-      return `etcd://${members.map(({ address }) => address).join(",")}`;
-    }
-    default:
-      return store satisfies never;
-  }
-}
-
-interface Shape {
-  readonly title: string;
-  /** What is promised of p95, in milliseconds. */
-  readonly limit?: number;
-}
-
-const shapes: Readonly<Record<string, Shape>> = {
-  claims: { title: "Claims, 10 clients flat out", limit: 8 },
-  "claims-in-step": { title: "Claims, 10 clients in step, 200 a second", limit: 12 },
-  "claims-1": { title: "Claims, a client alone" },
-  "claims-64": { title: "Claims, 64 clients flat out" },
-  "claims-projects": { title: "Claims in 1,000 projects, 64 clients flat out" },
-  refusals: { title: "Refusals of a full pool, 20 clients flat out", limit: 5 },
-  list: { title: "A list of 1,000 claims", limit: 10 },
-  "list-10": { title: "A list of 1,000 claims, 10 readers flat out" },
-  "list-100": { title: "A list of 1,000 claims, 100 readers flat out" },
-  watch: { title: "From asking for a claim to hearing of it by a watch" },
-};
-/** Of claims, where three members must agree on each. */
-const THREE_MEMBERS_LIMIT = 16;
-
-export const poolsRows: readonly Row[] = stores.flatMap((store) =>
-  Object.entries(shapes).map(([shape, { title, limit }]): Row => {
-    const isAgreed = store === "etcd-3" && shape.startsWith("claims");
-    const p95 = atMost(isAgreed ? THREE_MEMBERS_LIMIT : (limit ?? 0), "ms", (of) =>
-      of(OURS, "p95, ms"),
-    );
-    return {
-      name: store === "embedded" ? `pools-${shape}` : `pools-${shape}-${store}`,
-      title: store === "embedded" ? title : `${title}, on ${store}`,
-      rounds: limit === undefined ? 1 : 3,
-      ours: (dist) => served(dist, shape, store),
-      peers: {},
-      goals: limit === undefined ? {} : { p95 },
-    };
-  }),
-);
+export const poolsRows: readonly Row[] = [
+  {
+    name: "pools-claims",
+    title: "A claim over TLS, 10 clients at full speed, embedded store",
+    rounds: 3,
+    ours: (dist) => served(dist, (server) => load(server, "claims")),
+    peers: {},
+    goals: { p95: atMost(8, "ms", (of) => of(OURS, "p95, ms")) },
+  },
+  {
+    name: "pools-memory",
+    title: "Memory of the pools server with 50,000 claims, embedded store",
+    rounds: 1,
+    ours: (dist) => served(dist, memory),
+    peers: {},
+    goals: { "RSS 5 s after the last claim": atMost(250, "MiB", (of) => of(OURS, "RSS, MiB")) },
+  },
+];

@@ -1,7 +1,14 @@
-// Copies of an embedded store, made and taken in.
+// cocoon-net store backup and restore: a whole embedded store, or the pools in an etcd or a Redis.
 
 import type { Command } from "commander";
-import { embeddedCopies } from "#cluster/open-store.ts";
+import { shownAddress } from "#cluster/open-store.ts";
+import {
+  checkAgainstCluster,
+  readPoolRecords,
+  replacePools,
+  snapshotPools,
+} from "#cluster/pools-backup.ts";
+import { parseEmbeddedAddress } from "#cluster/stores/embedded/embedded-address.ts";
 import { requireConsent } from "#cli/consent.ts";
 import type { Context } from "#cli/context.ts";
 import { giveCopy } from "#cli/copy-destination.ts";
@@ -10,9 +17,22 @@ import { DRY_RUN } from "#cli/plan-text.ts";
 import { relative, rfc3339 } from "#cli/time-text.ts";
 import { readCopyFile, writeCopyFile } from "#state/copy-file.ts";
 
+/** Loaded on demand, like every backend. */
+const loadCopies = () => import("#cluster/stores/embedded/copies.ts");
+
+const folderOf = (address: string): string | undefined =>
+  address.startsWith("embedded:") ? parseEmbeddedAddress(address).path : undefined;
+
 export async function backupStore(context: Context, command: Command, file: string): Promise<void> {
-  const { path, copyStore } = await embeddedCopies((await context.config(command)).serveStore);
-  await giveCopy(context, file, await copyStore(path, rfc3339(context.now())), writeCopyFile);
+  const config = await context.config(command);
+  const { copyOfPools, copyStore } = await loadCopies();
+  const folder = folderOf(config.serveStore);
+  const time = rfc3339(context.now());
+  if (folder !== undefined)
+    return giveCopy(context, file, await copyStore(folder, time), writeCopyFile);
+  const central = await context.store(config);
+  await using _store = central.store;
+  await giveCopy(context, file, copyOfPools(await snapshotPools(central), time), writeCopyFile);
 }
 
 interface Options {
@@ -25,28 +45,58 @@ export async function restoreStore(
   command: Command,
   file: string,
 ): Promise<void> {
-  const options: Options = command.opts();
-  const dryRun = options.dryRun === true;
-  const { path, ...copies } = await embeddedCopies((await context.config(command)).serveStore);
+  const config = await context.config(command);
+  const copies = await loadCopies();
+  const folder = folderOf(config.serveStore);
   const copy = copies.parseStoreCopy(await readCopyFile(file), file);
-  using _alone = dryRun ? undefined : copies.lockFolder(path);
-  const present = await copies.countKeys(path);
-  const answer = { dryRun, time: copy.time, keys: copy.kept.keys.size, present };
-  const there = present ?? "unknown, the store is damaged";
-  const made = `${relative(Date.parse(copy.time), context.now())} (${copy.time})`;
+  const { time } = copy;
+  if (folder === undefined) {
+    const central = await context.store(config);
+    await using _store = central.store;
+    const records = copies.poolsInCopy(copy);
+    await checkAgainstCluster(central, records);
+    const plan = { time, keys: records.size, present: (await readPoolRecords(central)).size };
+    if (await confirm(context, command, plan, `the pools of ${shownAddress(config.serveStore)}`))
+      await replacePools(central, records);
+    return;
+  }
+  const { lockFolder } = await import("#cluster/stores/embedded/opened-folder.ts");
+  using _alone = command.opts<Options>().dryRun === true ? undefined : lockFolder(folder);
+  const plan = { time, keys: copy.kept.keys.size, present: await copies.countKeys(folder) };
+  if (!(await confirm(context, command, plan, folder))) return;
+  const tell = (text: string): void => context.terminal.err(`${text}\n`);
+  const aside = await copies.replaceStore(folder, copy, ({ message }) => tell(message));
+  if (aside !== undefined) tell(`the store before is kept as ${aside}`);
+}
+
+interface Plan {
+  readonly time: string;
+  readonly keys: number;
+  /** Undefined: the store is damaged. */
+  readonly present: number | undefined;
+}
+
+/** Shows the plan and asks for consent. False for a dry run. */
+async function confirm(
+  context: Context,
+  command: Command,
+  plan: Plan,
+  target: string,
+): Promise<boolean> {
+  const { dryRun = false, yes = false } = command.opts<Options>();
+  const there = plan.present ?? "unknown, the store is damaged";
+  const made = `${relative(Date.parse(plan.time), context.now())} (${plan.time})`;
   await showAnswer(
     context,
     command,
-    answer,
-    () => `${dryRun ? DRY_RUN : ""}keys: ${there} → ${answer.keys}, of a copy made ${made}\n`,
+    { dryRun, ...plan },
+    () => `${dryRun ? DRY_RUN : ""}keys: ${there} → ${plan.keys}, of a copy made ${made}\n`,
   );
-  if (dryRun) return;
+  if (dryRun) return false;
   await requireConsent(context, {
-    yes: options.yes === true,
-    because: present === 0 ? [] : [`keys in ${path}: ${there}`],
-    question: "The copy takes the place of all. Go on?",
+    yes,
+    because: plan.present === 0 ? [] : [`keys in ${target}: ${there}`],
+    question: "The backup replaces all of them. Continue?",
   });
-  const tell = (text: string): void => context.terminal.err(`${text}\n`);
-  const aside = await copies.replaceStore(path, copy, ({ message }) => tell(message));
-  if (aside !== undefined) tell(`the store before is kept as ${aside}`);
+  return true;
 }

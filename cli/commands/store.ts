@@ -38,11 +38,11 @@ function checkCommand(context: Context): Command {
 
 function backupCommand(context: Context): Command {
   const command = new Command("backup")
-    .description("copy an embedded store into one file; a process may have it")
+    .description("save the pools and claims to a file, while the server runs")
     .addArgument(copyDestination());
   addSettings(command, "store").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net store backup /var/backups/cocoon-net.store --store embedded:/var/lib/cocoon/store\n\nIt says nothing unless it fails. A damaged store is not copied: the file that is there stays.",
+    "\nExamples:\n  cocoon-net store backup /var/backups/cocoon-net.store --store embedded:/var/lib/cocoon/store\n\nAn embedded store is saved whole. From etcd or Redis, only pools, claims, allocations and VIPs are saved.\nThe command prints nothing on success. If it fails, an existing file stays unchanged.",
   );
   return command.action(async (path: string) => {
     const { backupStore } = (await import("#cli/cluster/work.ts")).clusterWork;
@@ -52,14 +52,14 @@ function backupCommand(context: Context): Command {
 
 function restoreCommand(context: Context): Command {
   const command = new Command("restore")
-    .description("put such a copy in the place of an embedded store that no process has")
+    .description("replace the pools and claims with a backup from any kind of store")
     .addArgument(new Argument("<path>", "the file"))
     .addOption(new Option("--dry-run", "say what would be replaced, change nothing"))
-    .addOption(new Option("--yes", "do not ask, though keys of the present store go"))
+    .addOption(new Option("--yes", "replace existing data without asking"))
     .addOption(outputOption());
   addSettings(command, "store").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net store restore /var/backups/cocoon-net.store --store embedded:/var/lib/cocoon/store\n\nThe store before is kept beside the new one. Nodes register again by themselves, and bring what the copy lacks.",
+    "\nExamples:\n  cocoon-net store restore /var/backups/cocoon-net.store --store embedded:/var/lib/cocoon/store\n\nEmbedded store: stop the server first. The previous store is kept beside the new one.\netcd or Redis: the nodes' keys stay unchanged. If the restore is interrupted, servers refuse changes until you run it again.",
   );
   return command.action(async (path: string) => {
     const { restoreStore } = (await import("#cli/cluster/work.ts")).clusterWork;

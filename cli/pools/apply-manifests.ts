@@ -9,7 +9,8 @@ import type { Context } from "#cli/context.ts";
 import { showAnswer } from "#cli/output.ts";
 import { DRY_RUN } from "#cli/plan-text.ts";
 import { connect } from "./connect.ts";
-import { blockOf, changedFields, listOf, refOf } from "./object-text.ts";
+import { inCreationOrder } from "./dependency-order.ts";
+import { blockOf, changedFields, listOf, pendingText, refOf } from "./object-text.ts";
 import { readManifests } from "./read-manifests.ts";
 import { Refusals } from "./refusals.ts";
 
@@ -32,10 +33,10 @@ export async function applyManifests(context: Context, command: Command): Promis
   const kinds = await client.kinds();
   const applied: Applied[] = [];
   const refusals = new Refusals();
-  for (const { place, object } of manifests) {
+  for (const { place, object } of inCreationOrder(manifests)) {
     const named: () => Named = () => ({
       kind: kindOfManifest(kinds, object, place),
-      namespace: object.metadata.namespace ?? namespace,
+      namespace: object.metadata.namespace || namespace,
       name: object.metadata.name,
     });
     const ref = `${object.kind.toLowerCase()}/${object.metadata.name}`;
@@ -71,7 +72,7 @@ async function applyOne(
 function inWords({ before, after }: Applied): string {
   const changes = before === undefined ? [] : changedFields(before, after);
   const outcome = before === undefined ? "created" : changes.length > 0 ? "changed" : "unchanged";
-  const block = blockOf(after);
+  const block = blockOf(after) ?? pendingText(after);
   return [
     `${refOf(after)} ${outcome}${block === undefined ? "" : `: ${block}`}\n`,
     ...changes.map(({ field, from, to }) => `   ${field}: ${from} → ${to}\n`),

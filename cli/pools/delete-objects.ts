@@ -10,6 +10,7 @@ import { showAnswer } from "#cli/output.ts";
 import { DRY_RUN } from "#cli/plan-text.ts";
 import type { ManifestOptions } from "./apply-manifests.ts";
 import { connect } from "./connect.ts";
+import { inDeletionOrder } from "./dependency-order.ts";
 import { blockOf, listOf, refOf } from "./object-text.ts";
 import { readManifests } from "./read-manifests.ts";
 import { Refusals } from "./refusals.ts";
@@ -32,14 +33,11 @@ export async function deleteObjects(
   const kinds = await client.kinds();
   const named: readonly Named[] =
     word === undefined
-      ? manifests
-          // What a manifest has further down may hold on to what it has further up.
-          .toReversed()
-          .map(({ place, object }) => ({
-            kind: kindOfManifest(kinds, object, place),
-            namespace: object.metadata.namespace ?? namespace,
-            name: object.metadata.name,
-          }))
+      ? manifests.toReversed().map(({ place, object }) => ({
+          kind: kindOfManifest(kinds, object, place),
+          namespace: object.metadata.namespace || namespace,
+          name: object.metadata.name,
+        }))
       : names.map((name) => ({ kind: kindNamed(kinds, word), namespace, name }));
   await removeAll(context, command, client, named, "deleted");
 }
@@ -65,21 +63,24 @@ async function removeAll(
   const { dryRun } = command.opts<DeleteOptions>();
   const removed: ServedObject[] = [];
   const refusals = new Refusals();
-  for (const named of all) {
-    const ref = `${named.kind.singular}/${named.name}`;
-    const work = async () => {
-      const object = await client.find(named);
+  const attempt = <Result>({ kind, name }: Named, work: () => Promise<Result>) => {
+    const ref = `${kind.singular}/${name}`;
+    return refusals.trying(ref, () => context.terminal.progress(`deleting ${ref}`, work));
+  };
+  const found: { readonly named: Named; readonly object: ServedObject }[] = [];
+  for (const named of all)
+    await attempt(named, async () => found.push({ named, object: await client.find(named) }));
+  for (const { named, object } of inDeletionOrder(found))
+    await attempt(named, async () => {
       await client.remove(named, object.metadata.uid, { dryRun });
-      return object;
-    };
-    const object = await refusals.trying(ref, () =>
-      context.terminal.progress(`deleting ${ref}`, work),
-    );
-    if (object !== undefined) removed.push(object);
-  }
+      removed.push(object);
+    });
   if (removed.length > 0)
     await showAnswer(context, command, listOf(removed), () => {
       const lines = removed.map((object) => {
+        const { finalizers = [] } = object.metadata;
+        if (finalizers.length > 0)
+          return `${refOf(object)} marked for deletion; it keeps its addresses until these finalizers are removed: ${finalizers.join(", ")}\n`;
         const block = blockOf(object);
         return `${refOf(object)} ${done}${block === undefined ? "" : `: ${block}`}\n`;
       });

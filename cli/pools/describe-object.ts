@@ -58,6 +58,8 @@ function inWords(object: ServedObject, now: number): string {
       : [["namespace", object.metadata.namespace] as const]),
     ...(Number.isNaN(made) ? [] : [["made", relative(made, now)] as const]),
     ...leaves("labels", metadata.labels),
+    ...leaves("finalizers", metadata["finalizers"]),
+    ...leaves("deleted", metadata["deletionTimestamp"]),
     ...leaves("spec", spec),
     ...leaves("status", rest),
     ...conditions.map((one) => {

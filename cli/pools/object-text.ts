@@ -3,16 +3,33 @@
 import * as z from "zod/mini";
 import type { ServedObject } from "#api/object-answers.ts";
 
-const allocated = z.looseObject({ status: z.looseObject({ allocatedCIDR: z.string() }) });
+const allocated = z.object({
+  status: z.object({
+    allocatedCIDR: z.optional(z.string()),
+    allocatedAddress: z.optional(z.string()),
+  }),
+});
+const pending = z.object({
+  status: z.object({
+    phase: z.literal("Pending"),
+    conditions: z.array(z.object({ message: z.string() })),
+  }),
+});
 
 /** As kubectl calls it, for example `ippool/main`. */
 export const refOf = ({ kind, metadata }: ServedObject): string =>
   `${kind.toLowerCase()}/${metadata.name}`;
 
 /** The block that it has, if it has one. */
-export function blockOf(object: ServedObject): string | undefined {
-  const parsed = z.safeParse(allocated, object);
-  return parsed.success ? parsed.data.status.allocatedCIDR : undefined;
+export function blockOf(object: object): string | undefined {
+  const status = z.safeParse(allocated, object).data?.status;
+  return status?.allocatedCIDR ?? status?.allocatedAddress;
+}
+
+/** Why it has no block yet, if it waits for one. */
+export function pendingText(object: ServedObject): string | undefined {
+  const message = z.safeParse(pending, object).data?.status.conditions[0]?.message;
+  return message === undefined ? undefined : `Pending (${message})`;
 }
 
 export interface ChangedField {
@@ -32,10 +49,12 @@ export function changedFields(before: ServedObject, after: ServedObject): readon
 }
 
 const writtenFields = (object: ServedObject): ReadonlyMap<string, string> => {
-  const { labels, annotations } = object.metadata;
+  const { labels, annotations, finalizers, ownerReferences } = object.metadata;
   return new Map([
     ...leaves("metadata.labels", labels),
     ...leaves("metadata.annotations", annotations),
+    ...leaves("metadata.finalizers", finalizers),
+    ...leaves("metadata.ownerReferences", ownerReferences),
     ...leaves("spec", object["spec"]),
   ]);
 };

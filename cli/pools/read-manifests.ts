@@ -2,21 +2,23 @@
 
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { text as textOf } from "node:stream/consumers";
-import { type Document, parseAllDocuments } from "yaml";
+import type { Document } from "yaml";
 import * as z from "zod/mini";
+import { parseManifestYaml } from "#api/manifest-yaml.ts";
 import { BrokerError, asError } from "#core/errors.ts";
+import { decodeText } from "#state/decode-text.ts";
 import { readBounded } from "#state/read-bounded.ts";
+import { parseJsonStream } from "./json-stream.ts";
 
-const MAX_BYTES = 16 * 1024 * 1024;
-const MAX_ALIASES = 100;
+const MAX_BYTES = 64 * 1024 * 1024;
+const MAX_ALIASES = 10_000;
 
 const manifest = z.looseObject({
   apiVersion: z.string(),
   kind: z.string(),
-  metadata: z.looseObject({ name: z.string(), namespace: z.optional(z.string()) }),
+  metadata: z.looseObject({ name: z.string(), namespace: z.nullish(z.string()) }),
 });
-const list = z.object({ kind: z.string(), items: z.array(z.unknown()) });
+const list = z.object({ kind: z.string(), items: z.nullable(z.array(z.unknown())) });
 
 export interface Manifest {
   /** Where it stands, for messages. */
@@ -29,8 +31,9 @@ export async function readManifests(paths: readonly string[]): Promise<readonly 
   const found: Manifest[] = [];
   for (const path of paths)
     for (const file of await filesOf(path)) {
-      const text = file === "-" ? await textOf(process.stdin) : await readFile(file);
-      found.push(...parseManifests(text, file === "-" ? "standard input" : file));
+      const text = file === "-" ? await readInput() : await readFile(file);
+      for (const one of parseManifests(text, file === "-" ? "standard input" : file))
+        found.push(one);
     }
   if (found.length > 0) return found;
   throw wrong(paths.join(" "), "there is no manifest");
@@ -55,27 +58,43 @@ async function readFile(path: string): Promise<string> {
   }
 }
 
-/** JSON is YAML too. */
+async function readInput(): Promise<string> {
+  const parts: Buffer[] = [];
+  let size = 0;
+  for await (const part of process.stdin as AsyncIterable<Buffer>) {
+    size += part.length;
+    if (size > MAX_BYTES)
+      throw wrong("standard input", `it exceeds the limit of ${MAX_BYTES} bytes`);
+    parts.push(part);
+  }
+  return decodeText(Buffer.concat(parts));
+}
+
 export function parseManifests(text: string, file: string): readonly Manifest[] {
-  const documents = parseAllDocuments(text, { logLevel: "error" });
-  if ("empty" in documents) return [];
-  return documents.flatMap((document, index) => {
-    const place = documents.length === 1 ? file : `${file}, document ${index + 1}`;
-    const [error] = document.errors;
-    if (error !== undefined) throw wrong(place, error.message.split("\n")[0] ?? "");
-    const value = valueOf(document, place);
-    if (value === null) return [];
-    const many = z.safeParse(list, value);
-    return many.success && many.data.kind.endsWith("List")
-      ? many.data.items.map((item, at) => manifestOf(item, `${place}, item ${at + 1}`))
-      : [manifestOf(value, place)];
-  });
+  const placeOf = (index: number, all: readonly unknown[]): string =>
+    all.length === 1 ? file : `${file}, document ${index + 1}`;
+  const values =
+    parseJsonStream(text) ??
+    parseManifestYaml(text).map((document, index, all) => valueOf(document, placeOf(index, all)));
+  return values.flatMap((value, index) =>
+    value === null ? [] : manifestsIn(value, placeOf(index, values)),
+  );
+}
+
+function manifestsIn(value: unknown, place: string): readonly Manifest[] {
+  const many = z.safeParse(list, value);
+  return many.success && many.data.kind.endsWith("List")
+    ? (many.data.items ?? []).flatMap((item, at) => manifestsIn(item, `${place}, item ${at + 1}`))
+    : [manifestOf(value, place)];
 }
 
 /** A small text may stand for a huge value, by aliases of aliases. */
 function valueOf(document: Document.Parsed, place: string): unknown {
+  const [error] = document.errors;
+  if (error !== undefined) throw wrong(place, error.message.split("\n")[0] ?? "");
   try {
-    return document.toJS({ maxAliasCount: MAX_ALIASES });
+    // The detour through JSON refuses an alias that contains itself.
+    return JSON.parse(JSON.stringify(document.toJS({ maxAliasCount: MAX_ALIASES })));
   } catch (thrown) {
     throw wrong(place, asError(thrown).message);
   }

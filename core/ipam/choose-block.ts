@@ -3,15 +3,19 @@
 import { familyBits } from "#core/address/address.ts";
 import { type Prefix, containsPrefix, formatPrefix } from "#core/address/prefix.ts";
 import type { Books } from "./books.ts";
+import { unavailable } from "./find-pool.ts";
 import { type Placed, keyOf } from "./identity.ts";
 import { familyOf, nameOfFamily, parseBlock } from "./layout.ts";
 import type { FamilyName } from "./objects.ts";
+import { invalid } from "./pool-kind.ts";
 import type { Refusal } from "./refusal.ts";
 
 export interface BlockWish {
   readonly ipFamily?: FamilyName | undefined;
   readonly prefixLength?: number | undefined;
   readonly address?: string | undefined;
+  /** The block that an imported object had before. */
+  readonly previous?: string | undefined;
   /** Whatever else the pool gives. */
   readonly isSingle?: boolean;
 }
@@ -29,13 +33,63 @@ export function chooseBlock(
   wish: BlockWish,
   mayTake: (child: Placed<"pools">) => boolean,
 ): Choice | Refusal {
+  const closed = unavailable(pool);
+  if (closed !== undefined) return closed;
   const { ipFamily } = pool.object.status;
   if (wish.ipFamily !== undefined && wish.ipFamily !== ipFamily)
     return otherFamily(pool, wish.ipFamily);
-  if (wish.address !== undefined) return exactBlock(books, pool, wish);
+  if (wish.address !== undefined) return exactBlock(books, pool, wish, "spec.address");
+  if (wish.previous !== undefined) {
+    const source = sourceOf(books, pool, parseBlock(wish.previous), mayTake);
+    const prefixLength = wish.isSingle === true ? bitsOf(pool) : wish.prefixLength;
+    return asImport(exactBlock(books, source, { prefixLength, address: wish.previous }, "status"));
+  }
   const length = lengthIn(pool, wish.isSingle === true ? bitsOf(pool) : wish.prefixLength);
   if (typeof length !== "number") return length;
   return firstWithRoom(books, pool, length, mayTake) ?? exhausted(books, pool, length);
+}
+
+/** A LeastUtilized pool also allocates from its children, so a previous block may lie in one of them. */
+function sourceOf(
+  books: Books,
+  pool: Placed<"pools">,
+  block: Prefix | undefined,
+  mayTake: (child: Placed<"pools">) => boolean,
+): Placed<"pools"> {
+  if (block === undefined || pool.object.spec.allocation?.strategy !== "LeastUtilized") return pool;
+  const child = childrenOf(books, pool).find(
+    (one) => mayTake(one) && books.space(one).gives(block),
+  );
+  return child === undefined ? pool : sourceOf(books, child, block, mayTake);
+}
+
+const asImport = (choice: Choice | Refusal): Choice | Refusal =>
+  "refused" in choice
+    ? {
+        ...choice,
+        message: `cannot restore the block in the manifest's status: ${choice.message}; remove status to get a new block`,
+      }
+    : choice;
+
+/** The block of a child pool. The parent's limits on the size of claims do not apply. */
+export function chooseChildBlock(
+  books: Books,
+  parent: Placed<"pools">,
+  length: number,
+  previous: string | undefined,
+): Choice | Refusal {
+  if (previous === undefined) {
+    const block = books
+      .space(parent)
+      .choose(length, parent.object.spec.allocation?.strategy ?? "FirstFit");
+    return block === undefined ? exhausted(books, parent, length) : { pool: parent, block };
+  }
+  const block = parseBlock(previous);
+  return asImport(
+    block?.length === length
+      ? freeBlock(books, parent, block, "status")
+      : invalid("spec.prefixLength", `${previous} is not a /${length}`),
+  );
 }
 
 const bitsOf = ({ object }: Placed<"pools">): number =>
@@ -86,6 +140,7 @@ function firstWithRoom(
 const childrenOf = (books: Books, pool: Placed<"pools">): readonly Placed<"pools">[] =>
   [...books.holdings(pool).holders]
     .flatMap((key) => books.all("pools").get(key) ?? [])
+    .filter((child) => unavailable(child) === undefined)
     .map((child) => {
       const { size } = books.holdings(child);
       return { child, size, total: size + books.space(child).available };
@@ -97,15 +152,15 @@ const childrenOf = (books: Books, pool: Placed<"pools">): readonly Placed<"pools
     )
     .map(({ child }) => child);
 
-function exactBlock(books: Books, pool: Placed<"pools">, wish: BlockWish): Choice | Refusal {
+function exactBlock(
+  books: Books,
+  pool: Placed<"pools">,
+  wish: BlockWish,
+  field: string,
+): Choice | Refusal {
   const { address = "", prefixLength } = wish;
   const block = parseBlock(address);
-  const refuse = (refused: "invalid" | "occupied", message: string): Refusal => ({
-    refused,
-    message,
-    field: "spec.address",
-    pool: pool.name,
-  });
+  const refuse = refuserOf(pool, field);
   if (block === undefined)
     return refuse(
       "invalid",
@@ -120,6 +175,25 @@ function exactBlock(books: Books, pool: Placed<"pools">, wish: BlockWish): Choic
     );
   const length = lengthIn(pool, block.length);
   if (typeof length !== "number") return length;
+  return freeBlock(books, pool, block, field);
+}
+
+const refuserOf =
+  (pool: Placed<"pools">, field: string) =>
+  (refused: "invalid" | "occupied", message: string): Refusal => ({
+    refused,
+    message,
+    field,
+    pool: pool.name,
+  });
+
+function freeBlock(
+  books: Books,
+  pool: Placed<"pools">,
+  block: Prefix,
+  field: string,
+): Choice | Refusal {
+  const refuse = refuserOf(pool, field);
   const space = books.space(pool);
   if (!space.layout.blocks.some((own) => containsPrefix(own, block)))
     return refuse("invalid", `${formatPrefix(block)} does not lie in pool ${pool.name}`);
@@ -140,13 +214,15 @@ const otherFamily = ({ name, object }: Placed<"pools">, family: FamilyName): Ref
   pool: name,
 });
 
-export function exhausted(books: Books, pool: Placed<"pools">, length: number): Refusal {
+function exhausted(books: Books, pool: Placed<"pools">, length: number): Refusal {
   const { largestFree } = books.space(pool);
   const rest =
     largestFree === undefined ? "nothing is free" : `the largest free block is a /${largestFree}`;
   return {
     refused: "exhausted",
     message: `pool exhausted: ${pool.name} has no room for a /${length}; ${rest}`,
+    // Without the free space: each change of this text rewrites every waiting object.
+    wait: { reason: "PoolExhausted", message: `pool ${pool.name} has no room for a /${length}` },
     pool: pool.name,
   };
 }

@@ -2,12 +2,13 @@
 
 import { allocate, holderOf, release } from "./allocations.ts";
 import { type BlockWish, type Choice, chooseBlock } from "./choose-block.ts";
-import { allocated, unmatched } from "./condition.ts";
+import { allocated } from "./condition.ts";
 import type { Draft } from "./draft.ts";
 import { isOpenTo, matchingPools, namedPool } from "./find-pool.ts";
 import type { Placed } from "./identity.ts";
 import { newMetadata, nextObject } from "./metadata.ts";
 import type { ClaimSpec } from "./objects.ts";
+import { NO_MATCH, waitAfter, waitOrRefuse } from "./pending.ts";
 import { immutable } from "./pool-kind.ts";
 import type { Refusal } from "./refusal.ts";
 import type { Actor, Writing } from "./request.ts";
@@ -24,13 +25,16 @@ const FIXED = [
 export function createClaim(draft: Draft, writing: Writing<"claims">): Refusal | undefined {
   const { actor, identity, wanted } = writing;
   const { project } = identity;
-  const status = { phase: "Pending", conditions: unmatched(draft.occasion) } as const;
+  const { requestedCIDRs } = wanted;
+  const status = {
+    phase: "Pending",
+    conditions: [],
+    ...(requestedCIDRs && { requestedCIDRs }),
+  } as const;
   const spec = completed(wanted.spec, project);
   const metadata = newMetadata(draft.occasion, writing);
   const claim = { ...identity, object: { metadata, spec, status } };
-  const refusal = bindClaim(draft, actor, claim);
-  if (refusal === undefined && draft.changes.size === 0) draft.apply(claim);
-  return refusal;
+  return waitOrRefuse(draft, actor, claim, bindClaim(draft, actor, claim));
 }
 
 /** What is left out has its default; whose claim it is does not change. */
@@ -40,14 +44,15 @@ const completed = (spec: ClaimSpec, project: string): ClaimSpec => ({
   reclaimPolicy: spec.reclaimPolicy ?? "Delete",
 });
 
-/** Changes nothing as long as the claim names no pool and none matches. */
+/** Changes nothing when it refuses. */
 export function bindClaim(
   draft: Draft,
   actor: Actor,
   claim: Placed<"claims">,
 ): Refusal | undefined {
-  const choice = choose(draft, actor, claim.project, claim.object.spec);
-  if (choice === undefined || "refused" in choice) return choice;
+  const previous = claim.object.status.requestedCIDRs?.[0];
+  const choice = choose(draft, actor, claim.project, { ...claim.object.spec, previous });
+  if ("refused" in choice) return choice;
   const { name, object } = allocate(draft, holderOf(claim), choice);
   const { allocatedCIDR, conditions: of } = object.status;
   const conditions = allocated(draft.occasion, of[0]?.message ?? "");
@@ -62,14 +67,12 @@ export function bindClaim(
   return undefined;
 }
 
-/** Undefined: no pool is named, and none matches. */
 export function choose(
   { books }: Draft,
-  asking: Actor,
+  actor: Actor,
   project: string,
   wish: BlockWish & Pick<ClaimSpec, "poolRef" | "poolSelector">,
-): Choice | Refusal | undefined {
-  const actor: Actor = { project: asking.project ?? asking.takesAs };
+): Choice | Refusal {
   const mayTake = (pool: Placed<"pools">) => isOpenTo(actor, project, pool);
   if (wish.poolRef !== undefined) {
     if (wish.poolSelector !== undefined)
@@ -88,7 +91,8 @@ export function choose(
     // Of all refusals fullness is the one that passes.
     if (refusal?.refused !== "exhausted") refusal = choice;
   }
-  return refusal;
+  // A better match may still be created.
+  return refusal === undefined ? NO_MATCH : { wait: waitAfter(refusal), ...refusal };
 }
 
 export function replaceClaim(

@@ -7,9 +7,10 @@ export const allocated = (occasion: Occasion, message: string): readonly Conditi
   condition(occasion, "AllocationSucceeded", message),
 ];
 
-export const unmatched = (occasion: Occasion): readonly Condition[] => [
-  { ...condition(occasion, "NoPoolMatch", "no pool matches yet"), status: "False" },
-];
+export const unallocated = (occasion: Occasion, reason: string, message: string): Condition => ({
+  ...condition(occasion, reason, message),
+  status: "False",
+});
 
 export const bound = (occasion: Occasion, message: string): readonly Condition[] => [
   { ...condition(occasion, "AddressAllocated", message), type: "Bound" },

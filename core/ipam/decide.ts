@@ -4,12 +4,14 @@ import { deleteAllocation } from "./allocations.ts";
 import { bindClaim, createClaim, deleteClaim, replaceClaim } from "./claims.ts";
 import { isOfCluster } from "./cluster-pools.ts";
 import type { Draft } from "./draft.ts";
+import { hasFinalizers, isTerminating, markDeleted, refuseNewFinalizers } from "./finalizers.ts";
 import type { Identity, Placed } from "./identity.ts";
 import type { Kind } from "./objects.ts";
-import { createPool, deletePool, replacePool } from "./pools.ts";
+import { actorFor, isPending, keepWaiting } from "./pending.ts";
+import { bindPool, createPool, deletePool, refuseInUse, replacePool } from "./pools.ts";
 import type { Refusal } from "./refusal.ts";
 import type { Actor, Wanted, Writing } from "./request.ts";
-import { createVip, deleteVip, giveAddresses, isWaiting, replaceVip } from "./vips.ts";
+import { createVip, deleteVip, giveAddresses, replaceVip } from "./vips.ts";
 
 /** Of one project, all kinds together: everybody's objects are in the memory of each server. */
 export const MAX_OBJECTS = 200_000;
@@ -54,9 +56,11 @@ export function decide(draft: Draft, wish: Wish): Refusal | undefined {
     case "replace":
       return replace(draft, wish, placed);
     case "delete":
-      return remove(draft, placed);
+      return hasFinalizers(placed.object.metadata)
+        ? beginDeletion(draft, placed)
+        : remove(draft, placed);
     case "bind":
-      return bind(draft, actor, placed);
+      return bind(draft, placed);
   }
 }
 
@@ -68,6 +72,11 @@ function create(draft: Draft, wish: Wish): Refusal | undefined {
 }
 
 function replace(draft: Draft, wish: Wish, placed: Placed): Refusal | undefined {
+  if (isTerminating(placed) && "wanted" in wish) {
+    if (!hasFinalizers(wish.wanted)) return remove(draft, placed);
+    const refusal = refuseNewFinalizers(placed, wish.wanted);
+    if (refusal !== undefined) return refusal;
+  }
   if (placed.kind === "pools" && isWriting(wish, "pools")) return replacePool(draft, wish, placed);
   if (placed.kind === "claims" && isWriting(wish, "claims"))
     return replaceClaim(draft, wish, placed);
@@ -90,17 +99,25 @@ function remove(draft: Draft, placed: Placed): Refusal | undefined {
   }
 }
 
-function bind(draft: Draft, actor: Actor, placed: Placed): Refusal | undefined {
-  if (!isUnbound(placed)) return undefined;
-  if (placed.kind === "claims") return bindClaim(draft, actor, placed);
-  return placed.kind === "vips" ? giveAddresses(draft, actor, placed) : undefined;
+function beginDeletion(draft: Draft, placed: Placed): Refusal | undefined {
+  const refusal = placed.kind === "pools" ? refuseInUse(draft, placed) : undefined;
+  if (refusal === undefined && !isTerminating(placed))
+    draft.apply(markDeleted(placed, draft.occasion.now));
+  return refusal;
 }
 
-/** Whether it gets its addresses once a pool matches. */
-export const isUnbound = (placed: Placed): boolean =>
-  placed.kind === "claims"
-    ? placed.object.status.phase === "Pending"
-    : placed.kind === "vips" && isWaiting(placed);
+/** The rights come from the stored object: it may have been replaced since the task was queued. */
+function bind(draft: Draft, placed: Placed): undefined {
+  if (!isPending(placed) || isTerminating(placed)) return;
+  const actor = actorFor(placed);
+  const refusal =
+    placed.kind === "claims"
+      ? bindClaim(draft, actor, placed)
+      : placed.kind === "pools"
+        ? bindPool(draft, actor, placed)
+        : giveAddresses(draft, actor, placed);
+  if (refusal !== undefined) keepWaiting(draft, placed, refusal);
+}
 
 const isWriting = <Of extends Kind>(wish: Wish, kind: Of): wish is Wish & Writing<Of> =>
   wish.identity.kind === kind && "wanted" in wish;

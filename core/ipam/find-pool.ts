@@ -2,11 +2,15 @@
 
 import type { Books } from "./books.ts";
 import { isOfCluster } from "./cluster-pools.ts";
+import { isTerminating } from "./finalizers.ts";
 import { type Placed, poolAt } from "./identity.ts";
 import type { ClaimSpec, Labels } from "./objects.ts";
 import type { Refusal } from "./refusal.ts";
 import type { Actor } from "./request.ts";
 import { mayUse } from "./visibility.ts";
+
+/** The project whose rights apply when the actor takes space, by a claim, a child pool or a VIP. Undefined: an operator's. */
+export const takerOf = (actor: Actor): string | undefined => actor.project ?? actor.takesAs;
 
 /** The own project's pool, else the platform's, else the one of that name that another project shares with it. */
 export function namedPool(
@@ -15,39 +19,55 @@ export function namedPool(
   project: string,
   { name, projectRef }: { readonly name: string; readonly projectRef?: string | undefined },
 ): Placed<"pools"> | Refusal {
+  const taker = takerOf(actor);
   const named = books.find(poolAt(projectRef ?? project, name));
-  if (named !== undefined && isOfCluster(named) && actor.project === undefined)
+  if (named !== undefined && isOfCluster(named) && taker === undefined)
     return {
       refused: "unacceptable",
-      message: `pool ${name} is the cluster's own: only nodes have addresses of it`,
+      message: `pool ${name} belongs to the cluster: only nodes get addresses from it`,
       pool: name,
     };
-  if (named !== undefined && mayUse(actor.project, named.project, named.object.spec)) return named;
+  if (named !== undefined && mayUse(taker, named.project, named.object.spec)) return named;
+  // Users of the platform can see all pools. For a tenant, a hidden pool is a missing one.
+  if (named !== undefined && taker === "")
+    return { refused: "forbidden", message: `only operators may take from pool ${name}` };
   const others =
-    named === undefined && projectRef === undefined
+    projectRef === undefined
       ? [...books.all("pools").values()].filter(
           (pool) => pool.name === name && isOpenTo(actor, project, pool),
         )
       : [];
   const platforms = others.find((pool) => pool.project === "");
   const [pool, another] = platforms === undefined ? others : [platforms];
-  if (pool !== undefined && another === undefined) return pool;
-  if (another !== undefined)
-    return {
-      refused: "unacceptable",
-      message: `several projects have a pool ${name}: say whose you mean in projectRef`,
-      field: "spec.poolRef.projectRef",
-    };
-  // Who speaks for the platform is told of its pools.
-  return actor.project === undefined || (actor.project === "" && named === undefined)
-    ? { refused: "missing", message: `there is no pool ${name}`, pool: name }
-    : {
-        refused: "forbidden",
-        message:
-          actor.project === ""
-            ? `only operators may take from pool ${name}`
-            : `project ${actor.project} may not use a pool ${name}, or there is none`,
-      };
+  if (another === undefined) return pool ?? missingPool(taker, name);
+  return {
+    refused: "unacceptable",
+    message: `several projects have a pool ${name}: name the project in projectRef`,
+    field: "spec.poolRef.projectRef",
+  };
+}
+
+function missingPool(taker: string | undefined, name: string): Refusal {
+  const isTenant = taker !== undefined && taker !== "";
+  const message = isTenant
+    ? `project ${taker} may not use a pool ${name}, or there is none`
+    : `there is no pool ${name}`;
+  const wait = { reason: "PoolNotFound", message };
+  return isTenant
+    ? { refused: "forbidden", message, wait }
+    : { refused: "missing", message, wait, pool: name };
+}
+
+/** Why the pool allocates nothing at present. */
+export function unavailable(pool: Placed<"pools">): Refusal | undefined {
+  if (!isTerminating(pool) && pool.object.status.phase !== "Pending") return undefined;
+  const message = `pool ${pool.name} ${isTerminating(pool) ? "is being deleted" : "is waiting for its parent"}`;
+  return {
+    refused: "missing",
+    message,
+    pool: pool.name,
+    wait: { reason: "PoolNotReady", message },
+  };
 }
 
 /** Pools that a claim means without naming one: the own project's first. */
@@ -85,6 +105,7 @@ export function matches(
         (poolSelector.projectRef ?? pool.project) === pool.project;
   return (
     isMeant &&
+    unavailable(pool) === undefined &&
     (ipFamily === undefined || status.ipFamily === ipFamily) &&
     isOpenTo(actor, project, pool)
   );
@@ -93,8 +114,8 @@ export function matches(
 /** Whether what belongs to `project` may be taken of the pool without saying whose pool is meant. */
 export const isOpenTo = (actor: Actor, project: string, pool: Placed<"pools">): boolean =>
   !isOfCluster(pool) &&
-  ((actor.project === undefined && pool.project === project) ||
-    mayUse(actor.project ?? project, pool.project, pool.object.spec));
+  ((takerOf(actor) === undefined && pool.project === project) ||
+    mayUse(takerOf(actor) ?? project, pool.project, pool.object.spec));
 
 const hasLabels = (labels: Labels = {}, wanted: Labels): boolean =>
   Object.entries(wanted).every(([label, value]) => labels[label] === value);

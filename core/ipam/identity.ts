@@ -19,6 +19,8 @@ export type Placed<Of extends Kind = Kind> = {
     readonly from?: string | undefined;
     /** Of the request that made it: whoever repeats that one means this object. */
     readonly requestId?: string | undefined;
+    /** An operator created this pending object, so it is bound with an operator's rights. */
+    readonly byOperator?: true | undefined;
   };
 }[Of];
 
@@ -33,7 +35,12 @@ export const PLATFORM = "-";
 /** Unlike that of any other object; behind the store's root it is the object's key there too. */
 export function keyOf({ kind, project, namespace, name }: Identity): string {
   const place = namespace === "" ? name : `${namespace}/${name}`;
-  return `${kind === "allocations" ? "allocs" : kind}/${project === "" ? PLATFORM : project}/${place}`;
+  // `join` makes one flat string. A template would keep all its parts in memory with each key.
+  return [
+    kind === "allocations" ? "allocs" : kind,
+    project === "" ? PLATFORM : project,
+    place,
+  ].join("/");
 }
 
 export const poolAt = (project: string, name: string): Identity<"pools"> => ({

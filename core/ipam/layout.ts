@@ -23,7 +23,7 @@ export interface Layout {
   readonly isOfAddresses: boolean;
 }
 
-export const familyOf = (name: FamilyName): Family => (name === "IPv4" ? 4 : 6);
+export const familyOf = (name: FamilyName | undefined): Family => (name === "IPv6" ? 6 : 4);
 export const nameOfFamily = (family: Family): FamilyName => (family === 4 ? "IPv4" : "IPv6");
 
 /** A block in CIDR notation or an address; undefined for anything else. */

@@ -1,7 +1,7 @@
 // The part of an object that says which one it is.
 
 import type { Identity } from "./identity.ts";
-import type { Condition, Metadata } from "./objects.ts";
+import type { ClientMetadata, Condition, Metadata } from "./objects.ts";
 import type { Occasion, Wanted } from "./request.ts";
 import { isSame } from "./same.ts";
 
@@ -16,7 +16,7 @@ export function newMetadata(
     uid: newUid(),
     generation: 1,
     creationTimestamp: now,
-    ...writtenOf(wanted),
+    ...clientFields(wanted),
   };
 }
 
@@ -30,6 +30,7 @@ export function nextObject<Spec, Status extends { readonly conditions: readonly 
     labels: _labels,
     annotations: _annotations,
     ownerReferences: _owners,
+    finalizers: _finalizers,
     managedFields: _fields,
     ...own
   } = before.metadata;
@@ -39,18 +40,20 @@ export function nextObject<Spec, Status extends { readonly conditions: readonly 
     observedGeneration: generation,
   }));
   return {
-    metadata: { ...own, generation, ...writtenOf(wanted) },
+    metadata: { ...own, generation, ...clientFields(wanted) },
     spec,
     status: { ...before.status, conditions },
   };
 }
 
-function writtenOf(wanted: Omit<Wanted, "spec">) {
-  const { labels, annotations, ownerReferences, managedFields } = wanted;
+/** Picks the metadata that clients set. */
+export function clientFields(metadata: ClientMetadata): ClientMetadata {
+  const { labels, annotations, ownerReferences, finalizers = [], managedFields } = metadata;
   return {
     ...(labels === undefined ? {} : { labels }),
     ...(annotations === undefined ? {} : { annotations }),
     ...(ownerReferences === undefined ? {} : { ownerReferences }),
+    ...(finalizers.length === 0 ? {} : { finalizers }),
     ...(managedFields === undefined ? {} : { managedFields }),
   };
 }

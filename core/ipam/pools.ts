@@ -3,18 +3,19 @@
 import { familyBits } from "#core/address/address.ts";
 import { type Prefix, formatPrefix, prefixLast, prefixSize } from "#core/address/prefix.ts";
 import { countWithin, joined } from "#core/address/span.ts";
-import { exhausted } from "./choose-block.ts";
+import { chooseChildBlock } from "./choose-block.ts";
 import { allocated } from "./condition.ts";
 import type { Draft } from "./draft.ts";
-import { namedPool } from "./find-pool.ts";
+import { namedPool, unavailable } from "./find-pool.ts";
 import { type Placed, keyOf, poolAt } from "./identity.ts";
 import { familyOf, nameOfFamily, parseBlock, readLayout } from "./layout.ts";
 import { newMetadata, nextObject } from "./metadata.ts";
 import type { FamilyName, PoolSpec, PoolStatus } from "./objects.ts";
+import { waitOrRefuse } from "./pending.ts";
 import { boundsFault, familyIn, immutable, invalid, kindOf } from "./pool-kind.ts";
 import { overlapFault } from "./pool-overlap.ts";
 import type { Refusal } from "./refusal.ts";
-import type { Writing } from "./request.ts";
+import type { Actor, Writing } from "./request.ts";
 import { changedField, isSame } from "./same.ts";
 
 const FIXED = ["cidr", "parentPoolRef", "prefixLength"] as const;
@@ -25,33 +26,61 @@ export function createPool(draft: Draft, writing: Writing<"pools">): Refusal | u
   const { actor, identity, wanted } = writing;
   const kind = kindOf(wanted.spec);
   if (typeof kind !== "string") return kind;
-  const place = kind === "child" ? carve(draft, writing) : ownPlace(wanted.spec);
-  if ("refused" in place) return place;
-  const { ipFamily, from, block, message } = place;
-  const fault = boundsFault(wanted.spec, ipFamily);
-  if (fault !== undefined) return fault;
   const { project } = identity;
-  const status: PoolStatus = {
-    phase: "Ready",
-    ipFamily,
-    ...(block === undefined ? {} : { allocatedCIDR: formatPrefix(block) }),
-    // Counted below.
-    capacity: { total: 0, allocated: 0, available: 0 },
-    utilizationPercent: 0,
-    fragmentation: 0,
-    conditions: allocated(draft.occasion, message),
-  };
+  const {
+    requestedCIDRs,
+    spec: { ipFamily },
+  } = wanted;
   const pool: Placed<"pools"> = {
     ...identity,
-    ...(from === undefined ? {} : { from: keyOf(from) }),
     object: {
       metadata: newMetadata(draft.occasion, writing),
       spec: { ...wanted.spec, ...(project === "" ? {} : { project }) },
-      status,
+      status: {
+        ...EMPTY,
+        ...(ipFamily && { ipFamily }),
+        ...(requestedCIDRs && { requestedCIDRs }),
+      },
     },
   };
+  return waitOrRefuse(draft, actor, pool, bindPool(draft, actor, pool));
+}
+
+const EMPTY: PoolStatus = {
+  phase: "Pending",
+  capacity: { total: 0, allocated: 0, available: 0 },
+  utilizationPercent: 0,
+  fragmentation: 0,
+  conditions: [],
+};
+
+/** Gives a new or pending pool its addresses. Changes nothing when it refuses. */
+export function bindPool(
+  draft: Draft,
+  actor: Actor,
+  pending: Placed<"pools">,
+): Refusal | undefined {
+  const { spec } = pending.object;
+  const place = spec.parentPoolRef === undefined ? ownPlace(spec) : carve(draft, actor, pending);
+  if ("refused" in place) return place;
+  const { ipFamily, from, block, message } = place;
+  const fault = boundsFault(spec, ipFamily);
+  if (fault !== undefined) return fault;
+  const status: PoolStatus = {
+    // Counted below.
+    ...EMPTY,
+    phase: "Ready",
+    ipFamily,
+    ...(block === undefined ? {} : { allocatedCIDR: formatPrefix(block) }),
+    conditions: allocated(draft.occasion, message),
+  };
+  const pool: Placed<"pools"> = {
+    ...pending,
+    ...(from === undefined ? {} : { from: keyOf(from) }),
+    object: { ...pending.object, status },
+  };
   // A child lies where its parent does, and conflicts with more than that only when more may take of it.
-  if (from === undefined || wanted.spec.visibility === "shared") {
+  if (from === undefined || spec.visibility === "shared") {
     const overlap = overlapFault(draft.books, actor, pool);
     if (overlap !== undefined) return overlap;
     draft.movesPools = true;
@@ -79,12 +108,22 @@ function ownPlace(spec: PoolSpec): PoolPlace | Refusal {
 
 function carve(
   { books }: Draft,
-  { actor, identity, wanted }: Writing<"pools">,
+  actor: Actor,
+  { project, name, object }: Placed<"pools">,
 ): PoolPlace | Refusal {
-  const { parentPoolRef = { name: "" }, prefixLength = 0, ipFamily } = wanted.spec;
-  const parent = namedPool(books, actor, identity.project, parentPoolRef);
+  const { parentPoolRef = { name: "" }, prefixLength = 0, ipFamily } = object.spec;
+  // A project may name its child after the platform's pool. Once stored as pending, it must not find itself.
+  const isSelf = parentPoolRef.name === name && books.find(poolAt(project, name)) !== undefined;
+  const parent = namedPool(
+    books,
+    actor,
+    project,
+    isSelf ? { name, projectRef: "" } : parentPoolRef,
+  );
   if ("refused" in parent) return parent;
-  const { status, spec } = parent.object;
+  const closed = unavailable(parent);
+  if (closed !== undefined) return closed;
+  const { status } = parent.object;
   if (status.allocatedCIDR === undefined)
     return invalid(
       "spec.parentPoolRef",
@@ -95,8 +134,9 @@ function carve(
   const bits = familyBits(familyOf(status.ipFamily));
   if (prefixLength < 1 || prefixLength > bits)
     return invalid("spec.prefixLength", `${prefixLength} is not between 1 and ${bits}`);
-  const block = books.space(parent).choose(prefixLength, spec.allocation?.strategy ?? "FirstFit");
-  if (block === undefined) return exhausted(books, parent, prefixLength);
+  const choice = chooseChildBlock(books, parent, prefixLength, object.status.requestedCIDRs?.[0]);
+  if ("refused" in choice) return choice;
+  const { block } = choice;
   const message = `${formatPrefix(block)} allocated from parent pool ${parent.name}`;
   return { ipFamily: nameOfFamily(block.family), block, from: parent, message };
 }
@@ -116,9 +156,19 @@ export function replacePool(
     ((wanted.spec.ipFamily ?? status.ipFamily) === status.ipFamily ? undefined : "ipFamily") ??
     ((wanted.spec.project ?? pool.project) === pool.project ? undefined : "project");
   if (fixed !== undefined) return immutable(`spec.${fixed}`);
+  if (
+    before.visibility === "platform" &&
+    spec.visibility !== "platform" &&
+    actor.takesAs !== undefined
+  )
+    return {
+      refused: "forbidden",
+      message: `only operators may change the visibility of platform pool ${pool.name}`,
+    };
   const kind = kindOf(spec);
   if (typeof kind !== "string") return kind;
-  const family = kind === "child" ? status.ipFamily : familyIn(spec);
+  // The family of a pending child may be unknown: the wider bounds apply until it is bound.
+  const family = kind === "child" ? (status.ipFamily ?? "IPv6") : familyIn(spec);
   if (typeof family !== "string") return family;
   const fault = boundsFault(spec, family) ?? strandedBy(draft, pool, spec);
   if (fault !== undefined) return fault;
@@ -129,7 +179,8 @@ export function replacePool(
     if (overlap !== undefined) return overlap;
     draft.movesPools = true;
   }
-  draft.putCounted(next);
+  if (status.phase === "Pending") draft.apply(next);
+  else draft.putCounted(next);
   return undefined;
 }
 
@@ -147,14 +198,19 @@ function strandedBy({ books }: Draft, pool: Placed<"pools">, spec: PoolSpec): Re
   return undefined;
 }
 
+export function refuseInUse({ books }: Draft, pool: Placed<"pools">): Refusal | undefined {
+  const { count } = books.holdings(pool);
+  if (count === 0) return undefined;
+  return {
+    refused: "occupied",
+    message: `pool ${pool.name} has ${count} active allocation${count === 1 ? "" : "s"}: delete its claims and child pools first`,
+    pool: pool.name,
+  };
+}
+
 export function deletePool(draft: Draft, pool: Placed<"pools">): Refusal | undefined {
-  const { count } = draft.books.holdings(pool);
-  if (count > 0)
-    return {
-      refused: "occupied",
-      message: `pool ${pool.name} has ${count} active allocation${count === 1 ? "" : "s"}: delete its claims and child pools first`,
-      pool: pool.name,
-    };
+  const inUse = refuseInUse(draft, pool);
+  if (inUse !== undefined) return inUse;
   draft.apply({ ...poolAt(pool.project, pool.name), object: undefined });
   const parent = draft.books.all("pools").get(pool.from ?? "");
   if (parent !== undefined) draft.putCounted(parent);

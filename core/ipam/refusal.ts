@@ -23,4 +23,6 @@ export interface Refusal {
   readonly field?: string;
   /** The pool that is exhausted or occupied. */
   readonly pool?: string;
+  /** Set if waiting can help: the condition that a pending object shows instead of this refusal. */
+  readonly wait?: { readonly reason: string; readonly message: string };
 }

@@ -1,7 +1,7 @@
 // What somebody asks of the books.
 
 import type { Identity } from "./identity.ts";
-import type { Kind, Labels, ObjectOf, OwnerReference } from "./objects.ts";
+import type { ClientMetadata, Kind, ObjectOf } from "./objects.ts";
 
 /** On whose behalf something is asked for. */
 export interface Actor {
@@ -14,11 +14,9 @@ export interface Actor {
 }
 
 /** What people may write of an object; the rest is ours. */
-export interface Wanted<Of extends Kind = Kind> {
-  readonly labels?: Labels | undefined;
-  readonly annotations?: Labels | undefined;
-  readonly ownerReferences?: readonly OwnerReference[] | undefined;
-  readonly managedFields?: readonly unknown[] | undefined;
+export interface Wanted<Of extends Kind = Kind> extends ClientMetadata {
+  /** The blocks in the status of an exported object. A new object gets exactly these. */
+  readonly requestedCIDRs?: readonly string[] | undefined;
   readonly spec: ObjectOf[Of]["spec"];
 }
 

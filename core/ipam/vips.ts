@@ -5,13 +5,15 @@ import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
 import { allocate, allocationsOf, holderOf, release } from "./allocations.ts";
 import { poolAround, vipWith } from "./by-hand.ts";
 import { choose } from "./claims.ts";
-import { bound, unmatched } from "./condition.ts";
+import { bound } from "./condition.ts";
 import type { Draft } from "./draft.ts";
 import { isOpenTo } from "./find-pool.ts";
+import { isTerminating } from "./finalizers.ts";
 import type { Placed } from "./identity.ts";
-import { nameOfFamily, parseBlock } from "./layout.ts";
+import { familyOf, nameOfFamily, parseBlock } from "./layout.ts";
 import { newMetadata, nextObject } from "./metadata.ts";
 import type { FamilyName, ObjectOf, VipSpec } from "./objects.ts";
+import { waitOrRefuse } from "./pending.ts";
 import { invalid } from "./pool-kind.ts";
 import type { Refusal } from "./refusal.ts";
 import type { Actor, Writing } from "./request.ts";
@@ -22,10 +24,10 @@ const PLACE = ["poolRef", "address", "ipv6Address", "addressFamily"] as const;
 export function createVip(draft: Draft, writing: Writing<"vips">): Refusal | undefined {
   const { actor, identity, wanted } = writing;
   const metadata = newMetadata(draft.occasion, writing);
-  return giveAddresses(draft, actor, {
-    ...identity,
-    object: { metadata, spec: wanted.spec, status: { conditions: [] } },
-  });
+  const { spec, requestedCIDRs } = wanted;
+  const status = { conditions: [], ...(requestedCIDRs && { requestedCIDRs }) };
+  const vip = { ...identity, object: { metadata, spec, status } };
+  return waitOrRefuse(draft, actor, vip, giveAddresses(draft, actor, vip));
 }
 
 export function replaceVip(
@@ -37,9 +39,12 @@ export function replaceVip(
   if (isSame(object, vip.object)) return undefined;
   const next = { ...vip, object };
   if (changedField(vip.object.spec, wanted.spec, PLACE) !== undefined) {
+    if (isTerminating(vip))
+      return invalid("spec", "the address cannot change while the VIP is being deleted");
     for (const allocation of allocationsOf(draft.books, holderOf(vip))) release(draft, allocation);
-    draft.apply(next);
-    return giveAddresses(draft, actor, next);
+    const unbound = { ...vip, object: { ...object, status: { conditions: [] } } };
+    draft.apply(unbound);
+    return waitOrRefuse(draft, actor, unbound, giveAddresses(draft, actor, unbound));
   }
   draft.apply(next);
   return undefined;
@@ -52,10 +57,7 @@ export function deleteVip(draft: Draft, vip: Placed<"vips">): undefined {
   for (const allocation of allocations) release(draft, allocation);
 }
 
-export const isWaiting = ({ object }: Placed<"vips">): boolean =>
-  object.status.conditions[0]?.status === "False";
-
-/** One address for each family that is wanted; none as long as no pool matches. */
+/** One address for each family that is wanted. Changes nothing when it refuses. */
 export function giveAddresses(
   draft: Draft,
   actor: Actor,
@@ -66,14 +68,12 @@ export function giveAddresses(
   const places: Place[] = [];
   for (const wish of wishes) {
     const place = placeFor(draft, actor, vip, wish);
-    if (place !== undefined && "refused" in place) return place;
-    if (place !== undefined) places.push(place);
+    if ("refused" in place) return place;
+    places.push(place);
   }
-  const isMatched = places.length === wishes.length;
-  if (!isMatched && isWaiting(vip)) return undefined;
   const messages: string[] = [];
-  let status: ObjectOf["vips"]["status"] = { conditions: unmatched(draft.occasion) };
-  for (const { pool, block } of isMatched ? places : []) {
+  let status: ObjectOf["vips"]["status"] = { conditions: [] };
+  for (const { pool, block } of places) {
     const address = formatPrefix(block);
     if (pool !== undefined) allocate(draft, holderOf(vip), { pool, block });
     messages.push(
@@ -128,16 +128,18 @@ function wishesOf({ address, ipv6Address, addressFamily }: VipSpec): readonly Wi
   }
 }
 
-/** Undefined: no pool is named, and none matches. */
 function placeFor(
   draft: Draft,
   actor: Actor,
   vip: Placed<"vips">,
   { ipFamily, address }: Wish,
-): Place | Refusal | undefined {
+): Place | Refusal {
   const { poolRef } = vip.object.spec;
+  const previous = vip.object.status.requestedCIDRs?.find(
+    (text) => ipFamily === undefined || parseBlock(text)?.family === familyOf(ipFamily),
+  );
   if (address === undefined)
-    return choose(draft, actor, vip.project, { ipFamily, poolRef, isSingle: true });
+    return choose(draft, actor, vip.project, { ipFamily, poolRef, previous, isSingle: true });
   const block = parseBlock(address);
   if (block?.length !== familyBits(block?.family ?? 4))
     return invalid("spec.address", `invalid address ${address}: write for example 10.200.0.5`);
@@ -145,7 +147,7 @@ function placeFor(
   if (ipFamily !== undefined && family !== ipFamily)
     return invalid("spec.address", `${address} is ${family}, and ${ipFamily} is wanted`);
   const around = poolRef === undefined ? poolAround(draft.books, vip.project, block) : undefined;
-  if (around !== undefined && !isOpenTo(actor, vip.project, around))
+  if (around !== undefined && !isOpenTo({ project: actor.project }, vip.project, around))
     return inUse(block, "a pool that you may not use");
   const named = poolRef ?? (around && { name: around.name, projectRef: around.project });
   if (named !== undefined)

@@ -30,7 +30,9 @@ export class Admission {
     const holder = role === "tenant" ? `project ${project}` : user;
     if (verb === "watch") return this.#watches.enter(holder);
     if (role === "tenant" && writing.has(verb) && !this.#mayWrite(holder))
-      return { refused: `${holder} writes more than ${WRITES_PER_SECOND} objects a second` };
+      return {
+        refused: `${holder} writes more than ${WRITES_PER_SECOND} objects a second, which is the limit`,
+      };
     return this.#requests.enter(holder);
   }
 
@@ -70,8 +72,12 @@ class Places {
 
   enter(holder: string): Admitted {
     const own = this.#takenBy.get(holder) ?? 0;
-    if (own >= this.#most * SHARE_OF_ONE) return { refused: `${holder} has ${own} ${this.#what}` };
-    if (this.taken >= this.#most) return { refused: `there are ${this.taken} ${this.#what}` };
+    if (own >= this.#most * SHARE_OF_ONE)
+      return {
+        refused: `${holder} has ${own} ${this.#what}, which is the limit for one user or project`,
+      };
+    if (this.taken >= this.#most)
+      return { refused: `there are ${this.taken} ${this.#what}, which is the server's limit` };
     this.taken += 1;
     this.#takenBy.set(holder, own + 1);
     return { leave: () => this.#leave(holder) };

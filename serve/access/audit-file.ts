@@ -1,6 +1,6 @@
 // Lines that are written behind the answers, in batches, to a file that never becomes larger than it may.
 
-import { appendFile, rename, stat } from "node:fs/promises";
+import { type FileHandle, open, rename, stat } from "node:fs/promises";
 import { setTimeout as pause } from "node:timers/promises";
 import { BrokerError, asError, hasCode } from "#core/errors.ts";
 
@@ -36,7 +36,7 @@ export function openAuditFile(
       const text = `${gap}${lines.join("\n")}\n`;
       try {
         await makeRoom(path, maxBytes - Buffer.byteLength(text));
-        await appendFile(path, text, { mode: 0o600 });
+        await appendLines(path, text);
       } catch (cause) {
         if (missing === 0) trouble(notWritten(path, cause));
         lost += missing + lines.length;
@@ -56,6 +56,33 @@ export function openAuditFile(
       await writing;
     },
   };
+}
+
+/** Appends all lines or none: a full disk accepts part of a write. */
+async function appendLines(path: string, text: string): Promise<void> {
+  await using file = await open(path, "a+", 0o600);
+  const size = await dropPartialLine(file);
+  try {
+    await file.appendFile(text);
+  } catch (error) {
+    await file.truncate(size).catch(() => undefined);
+    throw error;
+  }
+}
+
+/** Removes the incomplete line that a crash may have left. Returns the new size. */
+async function dropPartialLine(file: FileHandle): Promise<number> {
+  const { size } = await file.stat();
+  const tail = Buffer.alloc(4_096);
+  let end = size;
+  while (end > 0) {
+    const start = Math.max(0, end - tail.length);
+    const { bytesRead } = await file.read(tail, 0, end - start, start);
+    end = start + tail.subarray(0, bytesRead).lastIndexOf("\n") + 1;
+    if (end > start) break;
+  }
+  if (end < size) await file.truncate(end);
+  return end;
 }
 
 async function makeRoom(path: string, room: number): Promise<void> {

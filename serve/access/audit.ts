@@ -2,6 +2,8 @@
 
 import type { RecordedEvent } from "#api/contract.ts";
 import type { EventSource } from "#api/event-stream.ts";
+import { hasFinalizers, isTerminating } from "#core/ipam/finalizers.ts";
+import { isPending } from "#core/ipam/pending.ts";
 import type { Granted, Request } from "#serve/objects.ts";
 import type { AuditFile } from "./audit-file.ts";
 
@@ -45,12 +47,20 @@ export function createAudit(file: Pick<AuditFile, "write">, now: () => number): 
 
 const done = { create: "created", replace: "changed", delete: "deleted", bind: "bound" } as const;
 
+/** What the request did. With finalizers a delete only marks the object, and the last update deletes it. */
+function effectOf(verb: Asked["verb"], { item, replaced }: Granted): Asked["verb"] {
+  if (verb === "delete" && hasFinalizers(item.object.metadata)) return "replace";
+  if (verb === "replace" && isTerminating(item) && item.version === replaced) return "delete";
+  return verb === "bind" && isPending(item) ? "replace" : verb;
+}
+
 function eventOf(
-  { verb, identity, actor }: Asked,
+  { verb: asked, identity, actor }: Asked,
   answer: Granted | undefined,
   at: number,
 ): RecordedEvent {
   const { kind, project, namespace, name } = identity;
+  const verb = answer === undefined ? asked : effectOf(asked, answer);
   const status = answer?.item.object.status;
   const cidr = status !== undefined && "allocatedCIDR" in status ? status.allocatedCIDR : undefined;
   // What is undefined is left out of the JSON, and so must not be in the event either.

@@ -14,6 +14,11 @@ export interface Caller {
   readonly project: string | undefined;
   /** As an actor has it. */
   readonly takesAs?: string;
+  /** Present if a Kubernetes API server forwarded the request: the rest of the user's identity there. */
+  readonly forwarded?: {
+    readonly uid?: string;
+    readonly extra: Readonly<Record<string, readonly string[]>>;
+  };
 }
 
 /** To everybody else the object does not exist. */

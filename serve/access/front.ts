@@ -8,6 +8,7 @@ import type { Caller } from "./caller.ts";
 import { type Credentials, identify } from "./identify.ts";
 import { RETRY_AFTER } from "./limits.ts";
 import type { ServerMetrics } from "./metrics.ts";
+import type { OpenRequests } from "./open-requests.ts";
 import { refuse } from "./status.ts";
 import type { Strangers } from "./strangers.ts";
 
@@ -21,6 +22,7 @@ export type Handler = (
 export interface FrontParts {
   readonly credentials: () => Credentials;
   readonly strangers: Pick<Strangers, "met">;
+  readonly requests: Pick<OpenRequests, "add">;
   readonly admission: Admission;
   readonly metrics: ServerMetrics;
   readonly events: Pick<EventStreams, "open">;
@@ -39,12 +41,14 @@ export function createFront(parts: FrontParts): Listener {
   const { admission, metrics, clock } = parts;
 
   async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const caller = identify(request, parts.credentials(), clock.now());
+    const authenticate = identify(request);
+    const caller = authenticate(parts.credentials(), clock.now());
     if (caller === undefined) {
       const message = "Unauthorized: give a client certificate or a bearer token that is known";
       refuse(response, 401, message, { "WWW-Authenticate": "Bearer", Connection: "close" });
       return;
     }
+    parts.requests.add(response, caller, authenticate);
     parts.strangers.met(request.socket);
     // An API server has seen to it before it asks. Done as the caller himself, it would do more than was meant.
     if (request.headers["impersonate-user"] !== undefined)
@@ -68,7 +72,12 @@ export function createFront(parts: FrontParts): Listener {
   return (request, response) => {
     response.on("error", () => response.destroy());
     answer(request, response).catch((thrown: unknown) => {
-      parts.trouble(toBrokerError(thrown));
+      const error = toBrokerError(thrown);
+      if (error.code === "overloaded" && !response.headersSent)
+        return refuse(response, 429, `${error.message}: ${error.hint}`, {
+          "Retry-After": RETRY_AFTER,
+        });
+      parts.trouble(error);
       if (response.headersSent) response.destroy();
       else refuse(response, 500, "the server failed; its log says how");
     });

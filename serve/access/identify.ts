@@ -26,22 +26,25 @@ const TELLING = /^(authorization|x-remote-.*)$/i;
 /** Only root can open the socket. */
 const root: Omit<Caller, "address"> = { user: "root", groups: [], ...operator };
 
-/** Undefined: nobody that we know. The request loses every header that says who he is. */
-export function identify(
-  request: IncomingMessage,
-  credentials: Credentials,
-  now: number,
-): Caller | undefined {
-  const caller = callerOf(request, credentials, now);
+/** Checks a request's certificate or token. Undefined: the caller is unknown. An open request is checked again after a reload. */
+export type Authenticate = (credentials: Credentials, now: number) => Caller | undefined;
+
+/** Takes every header that identifies the caller out of the request. */
+export function identify(request: IncomingMessage): Authenticate {
+  const { socket } = request;
+  const headers = { ...request.headers };
+  const isForwarded = headers["x-remote-user"] !== undefined;
+  const headersDistinct = isForwarded ? { ...request.headersDistinct } : {};
+  if (isForwarded) forget(request.headersDistinct);
   forget(request.headers);
   request.rawHeaders = request.rawHeaders.filter(
     (_, index, all) => !TELLING.test(all[index - (index % 2)] ?? ""),
   );
-  return caller;
+  return (credentials, now) => callerOf({ socket, headers, headersDistinct }, credentials, now);
 }
 
 function callerOf(
-  request: IncomingMessage,
+  request: Pick<IncomingMessage, "socket" | "headers" | "headersDistinct">,
   credentials: Credentials,
   now: number,
 ): Caller | undefined {
@@ -50,9 +53,7 @@ function callerOf(
   const address = socket.remoteAddress ?? "gone";
   const certificate = isVerified(socket) ? socket.getPeerX509Certificate() : undefined;
   if (certificate !== undefined && isFrontProxy(certificate, credentials, now)) {
-    const each = { ...request.headersDistinct };
-    forget(request.headersDistinct);
-    const told = toldBy(each, credentials.projectKey);
+    const told = toldBy(request.headersDistinct, credentials.projectKey);
     if (told !== undefined) return { address, ...told };
   }
   const isUsers = certificate !== undefined && !isOfPage(headers);
@@ -94,14 +95,19 @@ function toldBy(
   const [user] = headers["x-remote-user"] ?? [];
   if (user === undefined || user === "") return undefined;
   const groups = headers["x-remote-group"] ?? [];
-  const projects = Object.entries(headers)
-    .filter(([name]) => name.startsWith(EXTRA) && decoded(name.slice(EXTRA.length)) === projectKey)
-    .flatMap(([, values = []]) => values);
+  const [uid] = headers["x-remote-uid"] ?? [];
+  const extra = new Map<string, readonly string[]>();
+  for (const [name, values = []] of Object.entries(headers)) {
+    const key = name.startsWith(EXTRA) ? decoded(name.slice(EXTRA.length)) : undefined;
+    if (key !== undefined) extra.set(key, [...(extra.get(key) ?? []), ...values]);
+  }
+  const projects = extra.get(projectKey) ?? [];
   // The API server puts the address that it saw behind those that others claim.
   const seen = headers["x-forwarded-for"]?.join(",").split(",").at(-1)?.trim();
   return {
     user,
     groups,
+    forwarded: { ...(uid === undefined ? {} : { uid }), extra: Object.fromEntries(extra) },
     ...(CONTROLLERS.has(user)
       ? operator
       : projectKey === ""

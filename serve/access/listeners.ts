@@ -16,6 +16,7 @@ import {
   MAX_HEADER_BYTES,
 } from "./limits.ts";
 import type { Trust } from "./read-trust.ts";
+import { refuseUnparsed } from "./status.ts";
 import type { Strangers } from "./strangers.ts";
 
 /** How long requests that are under way may take once the server is to end. */
@@ -64,7 +65,15 @@ export async function startListeners(asked: {
   const local = createServer(options, listener);
   const tls = asked.tls && createTlsServer({ ...options, ...secureOptions(asked.trust) }, listener);
   const servers: readonly Server[] = tls === undefined ? [local] : [local, tls];
-  for (const server of servers) server.maxConnections = MAX_CONNECTIONS;
+  for (const server of servers) {
+    server.maxConnections = MAX_CONNECTIONS;
+    server.on("clientError", (error, socket) => {
+      const hasBegun = (response: ServerResponse) =>
+        response.socket === socket && response.headersSent;
+      if (socket.writable && !answering.values().some(hasBegun)) refuseUnparsed(error, socket);
+      socket.destroy();
+    });
+  }
   tls?.on("connection", (socket: Socket) => asked.strangers.enter(socket));
   // TLS first: whoever finds the socket finds a server that is whole.
   if (tls !== undefined && asked.tls !== undefined) await listen(tls, asked.tls);

@@ -2,6 +2,7 @@
 
 import { Counter, Gauge, Histogram, Registry } from "prom-client";
 import { registerProcess } from "#service/process-metrics.ts";
+import { isPending } from "#core/ipam/pending.ts";
 import { SECOND } from "#core/time.ts";
 import type { Answer, Item, Request } from "#serve/objects.ts";
 import type { Asked } from "./admission.ts";
@@ -56,19 +57,39 @@ export function createServerMetrics(observe: () => Observed): ServerMetrics {
     registers,
   });
   registerGauges(registry, observe);
-  const named = new Set<string>();
-  /** A pool that nobody has ever got an answer of may not exist. */
+  /** The series of each pool that has its own label. */
+  const named = new Map<string, Map<string, Record<string, string>>>();
+  const deleted = new Set<string>();
+  /** Only a pool that exists gets a label. When none is left, it takes the label of a deleted pool. */
   const labelOf = (pool: string | undefined, exists: boolean): string => {
     if (pool === undefined) return "";
-    if (exists && named.size < MAX_POOLS) named.add(pool);
-    return named.has(pool) ? pool : "other";
+    if (named.has(pool)) return pool;
+    if (!exists) return "other";
+    const [unused] = deleted;
+    if (named.size >= MAX_POOLS && unused !== undefined) {
+      for (const labels of named.get(unused)?.values() ?? []) changes.remove(labels);
+      exhausted.remove({ pool: unused });
+      named.delete(unused);
+      deleted.delete(unused);
+    }
+    if (named.size >= MAX_POOLS) return "other";
+    named.set(pool, new Map());
+    return pool;
   };
   return {
     submitted(request, answer, took) {
       const { verb, identity } = request;
       const result = answer === undefined ? "failed" : "item" in answer ? "ok" : answer.refused;
-      const pool = labelOf(poolOf(request, answer), result === "ok" || result === "exhausted");
-      changes.observe({ kind: identity.kind, verb, pool, result }, took / SECOND);
+      const exists =
+        answer !== undefined &&
+        ("item" in answer ? !isPending(answer.item) : result === "exhausted");
+      const pool = labelOf(poolOf(request, answer), exists);
+      const labels = { kind: identity.kind, verb, pool, result };
+      changes.observe(labels, took / SECOND);
+      named.get(pool)?.set(`${identity.kind} ${verb} ${result}`, labels);
+      if (exists && identity.kind === "pools" && verb === "delete" && named.has(pool))
+        deleted.add(pool);
+      else if (exists) deleted.delete(pool);
       if (result === "exhausted") exhausted.inc({ pool });
     },
     watched: (milliseconds) => lag.observe(milliseconds / SECOND),
@@ -82,6 +103,8 @@ export function createServerMetrics(observe: () => Observed): ServerMetrics {
 
 /** The pool that a claim takes from, or the one that is changed itself. */
 function poolOf(request: Request, answer: Answer | undefined): string | undefined {
+  if (answer !== undefined && "refused" in answer && answer.refused === "exhausted")
+    return answer.pool;
   if (request.identity.kind === "pools") return request.identity.name;
   if (answer !== undefined && "refused" in answer && answer.pool !== undefined) return answer.pool;
   const spec =

@@ -16,10 +16,10 @@ export function observeObjects(
   const unheard = new Map<string, number>();
 
   async function submit(request: Request): Promise<Answer> {
+    if (request.dryRun === true) return objects.submit(request);
     const began = clock();
     const key = keyOf(request.identity);
-    const isReal = request.dryRun !== true;
-    if (isReal) note(unheard, key, began);
+    note(unheard, key, began);
     try {
       const answer = await objects.submit(request);
       metrics.submitted(request, answer, clock() - began);
@@ -28,7 +28,7 @@ export function observeObjects(
       return answer;
     } catch (error) {
       metrics.submitted(request, undefined, clock() - began);
-      if (isReal && error instanceof BrokerError && error.code === "outcome-unknown")
+      if (error instanceof BrokerError && error.code === "outcome-unknown")
         audit.changed(request, undefined);
       throw error;
     }

@@ -13,6 +13,7 @@ import { MAX_STRANGERS } from "./limits.ts";
 import { startListeners } from "./listeners.ts";
 import { createServerMetrics } from "./metrics.ts";
 import { observeObjects } from "./observed-objects.ts";
+import { OpenRequests } from "./open-requests.ts";
 import { createReadiness } from "./readiness.ts";
 import type { TrustSettings } from "./read-trust.ts";
 import { Strangers } from "./strangers.ts";
@@ -57,12 +58,17 @@ export async function openAccess(options: AccessOptions): Promise<Access> {
   }));
   const ending = new AbortController();
   const events = createEventStreams(audit);
+  const requests = new OpenRequests();
   const trust = opening.use(
-    await keepTrust(options.trust, options, (changed) => listeners.secure(changed)),
+    await keepTrust(options.trust, options, {
+      secure: (changed) => listeners.secure(changed),
+      reloaded: ({ credentials }) => requests.endRevoked(credentials, now()),
+    }),
   );
   const listener = createFront({
     credentials: () => trust.current().credentials,
     strangers,
+    requests,
     admission,
     metrics,
     events,

@@ -1,7 +1,7 @@
 // Reads the files that say whom the server believes, and how it proves itself.
 
 import { join } from "node:path";
-import { BrokerError, asError } from "#core/errors.ts";
+import { BrokerError, asError, toBrokerError } from "#core/errors.ts";
 import { readBounded } from "#state/read-bounded.ts";
 import { endOf, parseCertificates } from "./certificates.ts";
 import type { Credentials } from "./identify.ts";
@@ -38,18 +38,29 @@ export interface Surroundings {
   readonly trouble: (error: BrokerError) => void;
 }
 
+/** A file that cannot be read is passed to `unreadable`, and grants nothing. */
+export async function readTokens(
+  { folder, tokens }: TrustSettings,
+  { trouble }: Surroundings,
+  unreadable: (error: BrokerError) => void,
+): Promise<TokenBook> {
+  const failed = (thrown: unknown): undefined => void unreadable(toBrokerError(thrown));
+  const path = tokens ?? join(folder, "tokens");
+  const own = await ownToken(folder).catch(failed);
+  const text = await readFile(path, MAX_TOKENS_BYTES, tokens !== undefined).catch(failed);
+  const entries = parseTokens(text ?? "", path, trouble);
+  if (own !== undefined)
+    entries.push([hashOf(own), { user: "operator", role: "operator", project: undefined }]);
+  return new TokenBook(entries);
+}
+
 /** Throws a BrokerError that names the file. */
 export async function readTrust(
   settings: TrustSettings,
   { now, tell, trouble }: Surroundings,
+  tokens: TokenBook,
 ): Promise<Trust> {
   const { folder, clientCa, requestheaderCa, tlsCert, tlsKey } = settings;
-  const tokens = settings.tokens ?? join(folder, "tokens");
-  const operator = [
-    hashOf(await ownToken(folder)),
-    { user: "operator", role: "operator", project: undefined },
-  ] as const;
-  const others = await readFile(tokens, MAX_TOKENS_BYTES, settings.tokens !== undefined);
   if ((tlsCert === undefined) !== (tlsKey === undefined))
     throw new BrokerError("invalid-config", "a certificate is nothing without its key", {
       hint: "give both --tls-cert and --tls-key, or neither",
@@ -66,7 +77,7 @@ export async function readTrust(
   const proxies = await certificatesOf(requestheaderCa);
   return {
     credentials: {
-      tokens: new TokenBook([...parseTokens(others, tokens), operator]),
+      tokens,
       clientCa: clients.certificates,
       requestheaderCa: proxies.certificates,
       allowedNames: settings.requestheaderAllowedNames,

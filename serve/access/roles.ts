@@ -1,7 +1,7 @@
 // What a user may do by his groups, as a certificate or a Kubernetes API server tells them.
 
 import * as z from "zod/mini";
-import { objectName } from "#serve/kinds/metadata.ts";
+import { objectName } from "#core/ipam/kinds/metadata.ts";
 import type { Caller } from "./caller.ts";
 
 /** The second is Kubernetes' own name for those whom nothing is refused. */

@@ -1,12 +1,19 @@
 // Refusals that the API never gets to see, in the form that Kubernetes' clients read.
 
-import type { ServerResponse } from "node:http";
+import { STATUS_CODES, type ServerResponse } from "node:http";
+import type { Duplex } from "node:stream";
+import { hasCode } from "#core/errors.ts";
+import { SECOND } from "#core/time.ts";
+import { BODY_LIMIT, HEADER_LIMIT, MAX_HEADER_BYTES } from "./limits.ts";
 
 const reasons = {
+  400: "BadRequest",
   401: "Unauthorized",
   403: "Forbidden",
   404: "NotFound",
+  408: "Timeout",
   429: "TooManyRequests",
+  431: "RequestEntityTooLarge",
   500: "InternalError",
   503: "ServiceUnavailable",
 } as const;
@@ -17,9 +24,7 @@ export function refuse(
   message: string,
   headers: Readonly<Record<string, string | number>> = {},
 ): void {
-  const reason = reasons[code];
-  const status = { kind: "Status", apiVersion: "v1", metadata: {}, status: "Failure" };
-  const text = JSON.stringify({ ...status, message, reason, code });
+  const text = statusText(code, message);
   response.writeHead(code, {
     ...headers,
     "Content-Type": "application/json",
@@ -28,4 +33,24 @@ export function refuse(
     ...(response.req.complete ? {} : { Connection: "close" }),
   });
   response.end(text);
+}
+
+/** Answers a request that Node's HTTP parser gave up on. Node's own answer has no body, and so names no limit. */
+export function refuseUnparsed(error: Error, socket: Duplex): void {
+  const [code, message] = hasCode(error, "HPE_HEADER_OVERFLOW")
+    ? ([431, `the request headers exceed the limit of ${MAX_HEADER_BYTES} bytes`] as const)
+    : hasCode(error, "ERR_HTTP_REQUEST_TIMEOUT")
+      ? ([
+          408,
+          `the request exceeded the time limit: ${HEADER_LIMIT / SECOND} s for the headers, ${BODY_LIMIT / SECOND} s in total`,
+        ] as const)
+      : ([400, "the request is not valid HTTP"] as const);
+  const text = statusText(code, message);
+  const headers = `Connection: close\r\nContent-Type: application/json\r\nContent-Length: ${text.length}`;
+  socket.write(`HTTP/1.1 ${code} ${STATUS_CODES[code]}\r\n${headers}\r\n\r\n${text}`);
+}
+
+function statusText(code: keyof typeof reasons, message: string): string {
+  const status = { kind: "Status", apiVersion: "v1", metadata: {}, status: "Failure" };
+  return JSON.stringify({ ...status, message, reason: reasons[code], code });
 }

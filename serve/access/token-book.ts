@@ -28,25 +28,43 @@ export class TokenBook {
   }
 }
 
+/** Invalid lines that one message names. */
+const MAX_REPORTED = 10;
+
 /**
- * A line is `hash user role project`; an operator has no project, a reader may do without. Empty lines and those that begin
- * with # say nothing. Throws `invalid-config`, which names the line and never repeats it.
+ * A line is `hash user role project`; an operator has no project, a reader may do without. A word that begins with # starts a
+ * comment. Invalid lines are skipped and reported by number, never by content: they may hold a secret.
  */
-export function parseTokens(text: string, path: string): (readonly [string, Known])[] {
-  return text.split("\n").flatMap((line, index) => {
-    const words = line.trim().split(/\s+/);
-    if (words[0] === "" || words[0]?.startsWith("#") === true) return [];
-    const entry = entryOf(words);
-    if (typeof entry !== "string") return [entry];
-    throw new BrokerError("invalid-config", `${path}, line ${index + 1}: ${entry}`, {
-      hint: "write: SHA-256 of the token, user, then operator, or tenant or reader with a project (docs/serve.md)",
-    });
-  });
+export function parseTokens(
+  text: string,
+  path: string,
+  report: (error: BrokerError) => void,
+): (readonly [string, Known])[] {
+  const entries: (readonly [string, Known])[] = [];
+  const faults: string[] = [];
+  for (const [index, line] of text.split("\n").entries()) {
+    const content = line.replace(/(^|\s)#.*/s, "").trim();
+    if (content === "") continue;
+    const entry = entryOf(content.split(/\s+/));
+    if (typeof entry === "string") faults.push(`line ${index + 1}: ${entry}`);
+    else entries.push(entry);
+  }
+  if (faults.length > 0)
+    report(
+      new BrokerError(
+        "invalid-config",
+        `${path}, ${faults.slice(0, MAX_REPORTED).join("; ")} (lines skipped: ${faults.length})`,
+        {
+          hint: "write the token's SHA-256, the user, the role and, for a tenant, the project (docs/pools.md)",
+        },
+      ),
+    );
+  return entries;
 }
 
 function entryOf(words: readonly string[]): readonly [string, Known] | string {
   const [hash = "", user = "", role, project] = words;
-  if (!/^[0-9a-f]{64}$/.test(hash)) return "the first word is no SHA-256 in hexadecimal";
+  if (!/^[0-9a-f]{64}$/i.test(hash)) return "the first word is no SHA-256 in hexadecimal";
   if (user === "") return "no user is named";
   if (words.length > 4) return "it has more than four words";
   if (role !== "operator" && role !== "tenant" && role !== "reader")
@@ -54,5 +72,5 @@ function entryOf(words: readonly string[]): readonly [string, Known] | string {
   if (role === "operator" && project !== undefined) return "an operator is of no project";
   if (role === "tenant" && project === undefined) return "a tenant's project is missing";
   if (project !== undefined && !isProject(project)) return "the project's name is none";
-  return [hash, { user, role, project }];
+  return [hash.toLowerCase(), { user, role, project }];
 }

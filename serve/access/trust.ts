@@ -6,31 +6,44 @@ import { OPERATOR_TOKEN_FILE } from "#api/server-files.ts";
 import { toBrokerError } from "#core/errors.ts";
 import { HOUR } from "#core/time.ts";
 import { LOOK_EVERY } from "./limits.ts";
-import { type Surroundings, type Trust, type TrustSettings, readTrust } from "./read-trust.ts";
+import {
+  type Surroundings,
+  type Trust,
+  type TrustSettings,
+  readTokens,
+  readTrust,
+} from "./read-trust.ts";
 
 export interface KeptTrust extends Disposable {
   current(): Trust;
-  /** Reads all again. What is wrong is told, and what was read before goes on to count. */
+  /** Reads all again. Faults are logged. Unreadable certificates stay as they were; unreadable tokens are revoked. */
   reload(): Promise<void>;
 }
 
-/** `changed` is called with each new state behind the first. */
+/** `secure` installs new certificates and may throw. `reloaded` gets the state in force after each reload. */
 export async function keepTrust(
   settings: TrustSettings,
   surroundings: Surroundings,
-  changed: (trust: Trust) => void,
+  { secure, reloaded }: Readonly<Record<"secure" | "reloaded", (trust: Trust) => void>>,
 ): Promise<KeptTrust> {
-  let trust = await readTrust(settings, surroundings);
+  const first = await readTokens(settings, surroundings, (error) => {
+    throw error;
+  });
+  let trust = await readTrust(settings, surroundings, first);
   let reading = Promise.resolve();
   const reload = (): Promise<void> =>
     (reading = reading.then(async () => {
+      // A faulty certificate must not delay a revocation.
+      const tokens = await readTokens(settings, surroundings, surroundings.trouble);
+      trust = { ...trust, credentials: { ...trust.credentials, tokens } };
       try {
-        const next = await readTrust(settings, surroundings);
-        changed(next);
+        const next = await readTrust(settings, surroundings, tokens);
+        secure(next);
         trust = next;
       } catch (thrown) {
         surroundings.trouble(toBrokerError(thrown));
       }
+      reloaded(trust);
     }));
   const { folder, tokens = join(folder, "tokens"), ...files } = settings;
   const paths = [tokens, join(folder, OPERATOR_TOKEN_FILE)].concat(

@@ -25,7 +25,7 @@ export class ChangeFeed {
 
   /** In the order of their versions; `bytes` is the size of their records. */
   add(changes: readonly Change[], bytes: number): void {
-    this.#changes.push(...changes);
+    for (const change of changes) this.#changes.push(change);
     this.#bytes += bytes;
     // Half at once, so that it costs little.
     if (this.#changes.length > 2 * MAX_CHANGES || this.#bytes > MAX_BYTES) {

@@ -2,7 +2,8 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import type { CentralStore } from "#cluster/central-store.ts";
-import { readAll } from "#cluster/read-all.ts";
+import { LATEST, OBJECT_PREFIXES } from "#cluster/pools-backup.ts";
+import { pagesOf } from "#cluster/read-all.ts";
 import type { Observation, Revision } from "#cluster/store.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
@@ -11,9 +12,7 @@ import { View } from "./view.ts";
 
 /** Objects of one kind. */
 const MAX_OBJECTS = 1_000_000;
-/** Changed with every change of ours: who has seen it has seen all that was answered before it was read. */
-export const LATEST = "guards/latest";
-const READ = ["pools/", "claims/", "allocs/", "vips/", "guards/", ...CLUSTER_KEYS];
+const READ = [...OBJECT_PREFIXES, "guards/", ...CLUSTER_KEYS];
 const AFTER_FAILURE: Millis = SECOND;
 
 /** Longer than a store takes to choose a new leader: nobody waits for ever for a change that does not come. */
@@ -122,18 +121,19 @@ export class Follower implements AsyncDisposable {
   /** A view, and the revision from which on it is of one moment. */
   async #read(): Promise<{ readonly view: View; readonly latest: Revision }> {
     const { store } = this.#central;
-    const found = await Promise.all(
-      READ.map((prefix) => readAll(store, this.#key(prefix), MAX_OBJECTS)),
-    );
-    const first = found.reduce(
-      (least, { revision }) => (revision < least ? revision : least),
-      found[0]?.revision ?? 0n,
-    );
-    const entries = found.flatMap(({ entries: some }) =>
-      some.map((entry) => [this.#behindRoot(entry.key), entry] as const),
-    );
+    const { revision } = await store.range(this.#key(LATEST), { limit: 1 });
+    const view = new View([], revision, (key, fault) => this.#nonsense(key, fault));
+    // Page by page: all texts together are larger than the view.
+    const load = async (prefix: string): Promise<void> => {
+      let count = 0;
+      for await (const { entries } of pagesOf(store, prefix)) {
+        count += entries.length;
+        if (count > MAX_OBJECTS) throw tooMany(prefix);
+        view.load(entries.map((entry) => [this.#behindRoot(entry.key), entry]));
+      }
+    };
+    await Promise.all(READ.map((prefix) => load(this.#key(prefix))));
     const [latest] = await store.get([this.#key(LATEST)]);
-    const view = new View(entries, first, (key, fault) => this.#nonsense(key, fault));
     return { view, latest: latest?.revision ?? 0n };
   }
 
@@ -160,6 +160,11 @@ export class Follower implements AsyncDisposable {
   readonly #key = (key: string): string => `${this.#central.keys.root}/${key}`;
   readonly #behindRoot = (key: string): string => key.slice(this.#central.keys.root.length + 1);
 }
+
+const tooMany = (prefix: string): BrokerError =>
+  new BrokerError("store-refused", `${prefix} has more than ${MAX_OBJECTS} entries`, {
+    hint: "if another program writes there, give cocoon-net its own prefix in --store",
+  });
 
 const closed = (): BrokerError => new BrokerError("store-unavailable", "the books were closed");
 

@@ -3,13 +3,15 @@
 
 import type { BrokerError } from "#core/errors.ts";
 import { toBrokerError } from "#core/errors.ts";
+import { isTerminating } from "#core/ipam/finalizers.ts";
 import { keyOf } from "#core/ipam/identity.ts";
+import { type Consumer, actorFor } from "#core/ipam/pending.ts";
 import type { Clock } from "#core/ports.ts";
 import { SortedList } from "#core/sorted-list.ts";
 import { HOUR, type Millis, SECOND } from "#core/time.ts";
 import type { Answer, Change, Item, Objects } from "#serve/objects.ts";
 import type { Task } from "./plan-task.ts";
-import { Seekers, actorFor } from "./seekers.ts";
+import { Seekers } from "./seekers.ts";
 
 /** Tasks at a time: requests stand in the same queue. */
 const MAX_TASKS = 100;
@@ -61,7 +63,7 @@ export class Housekeeper implements AsyncDisposable {
       this.#seekers.clear();
       this.#ending = new SortedList(compare);
       const { items, version } = objects.list("claims");
-      for (const after of [...items, ...objects.list("vips").items])
+      for (const after of [...objects.list("pools").items, ...items, ...objects.list("vips").items])
         this.#note({ before: undefined, after });
       for await (const changes of objects.watch(version, signal)) {
         if (changes === "expired") break;
@@ -83,18 +85,35 @@ export class Housekeeper implements AsyncDisposable {
     const { submit, trouble } = this.#options;
     const { signal } = this.#closing;
     while (!signal.aborted) {
-      const tasks = this.#due();
-      if (tasks.length === 0) {
+      const expired = this.#expired();
+      const seekers = this.#seekers.take(MAX_TASKS);
+      if (expired.length + seekers.length === 0) {
         await this.#idle();
         continue;
       }
       try {
-        const answers = await Promise.all(tasks.map(submit));
-        if (answers.some((answer) => "made" in answer)) continue;
+        const answers = await Promise.all([
+          ...expired.map(submit),
+          ...seekers.map((item) => this.#bind(item)),
+        ]);
+        const isStuck = expired.length > 0 || answers.some((answer) => "refused" in answer);
+        if (!isStuck || answers.some((answer) => "made" in answer)) continue;
       } catch (thrown) {
         trouble(toBrokerError(thrown));
       }
       await this.#wait(PAUSE, true);
+    }
+  }
+
+  /** No pool changes when the store recovers or an invalid entry is repaired, so a failed attempt is queued again. */
+  async #bind(item: Consumer): Promise<Answer> {
+    let answer: Answer | undefined;
+    try {
+      answer = await this.#options.submit({ verb: "bind", actor: actorFor(item), identity: item });
+      return answer;
+    } finally {
+      if (answer === undefined || ("refused" in answer && answer.refused === "occupied"))
+        this.#seekers.retry(item);
     }
   }
 
@@ -117,7 +136,7 @@ export class Housekeeper implements AsyncDisposable {
     clearTimeout(timer);
   }
 
-  #due(): readonly Task[] {
+  #expired(): readonly Task[] {
     const now = this.#options.clock.now();
     const ended: Task[] = [];
     for (const { at, item } of this.#ending.from(FIRST).take(MAX_TASKS)) {
@@ -125,17 +144,11 @@ export class Housekeeper implements AsyncDisposable {
       const { version } = item;
       ended.push({ verb: "delete", actor: { project: undefined }, identity: item, version });
     }
-    const seekers = this.#seekers.take(MAX_TASKS);
-    const bound = seekers.map((item): Task => ({
-      verb: "bind",
-      actor: actorFor(item),
-      identity: item,
-    }));
-    return [...ended, ...bound];
+    return ended;
   }
 }
 
 const endOf = (item: Item | undefined): End | undefined =>
-  item?.kind === "claims" && item.object.spec.expiresAt !== undefined
+  item?.kind === "claims" && item.object.spec.expiresAt !== undefined && !isTerminating(item)
     ? { at: Date.parse(item.object.spec.expiresAt), key: keyOf(item) }
     : undefined;

@@ -4,6 +4,7 @@ import { MAX_KEY, MAX_VALUE } from "#cluster/store.ts";
 import { decide } from "#core/ipam/decide.ts";
 import type { Draft } from "#core/ipam/draft.ts";
 import { keyOf } from "#core/ipam/identity.ts";
+import { clientFields } from "#core/ipam/metadata.ts";
 import { isSame } from "#core/ipam/same.ts";
 import type { Actor, Answer, Identity, Item, Request } from "#serve/objects.ts";
 import { doubtOf } from "./nonsense.ts";
@@ -14,6 +15,10 @@ import type { View } from "./view.ts";
 const MAX_OWN_KEY = MAX_KEY - 128;
 /** Bytes of what people write: a pool's count and the like may grow by some digits later. */
 const MAX_OWN_RECORD = MAX_VALUE - 1_024;
+
+/** For tenants: the key of the entry may name another project. */
+const DAMAGED =
+  "an invalid entry in the store may hold these addresses: ask an operator to run cocoon-net pools check";
 
 /** A request, or what the server does by itself. */
 export type Task =
@@ -52,7 +57,8 @@ export function planTask(view: View, task: Task, draft: Draft): Planned {
     draft.movesPools,
     (key) => view.revisionAt(key) !== undefined,
   );
-  if (doubt !== undefined) return { answer: doubt };
+  if (doubt !== undefined)
+    return { answer: (task.actor.project ?? "") === "" ? doubt : { ...doubt, message: DAMAGED } };
   const made = draft.changes.get(keyOf(identity));
   if (requestId !== undefined && made?.object !== undefined) draft.apply({ ...made, requestId });
   const after = draft.changes.get(keyOf(identity));
@@ -114,10 +120,12 @@ function refuseOutdated(
       };
 }
 
-const writtenOf = ({ object: { metadata, spec } }: Item): object => {
-  const { uid, labels, annotations, ownerReferences, managedFields } = metadata;
-  return { uid, labels, annotations, ownerReferences, managedFields, spec };
-};
+const writtenOf = ({ object: { metadata, spec } }: Item): object => ({
+  uid: metadata.uid,
+  deletionTimestamp: metadata.deletionTimestamp,
+  ...clientFields(metadata),
+  spec,
+});
 
 const missing = (name: string): Answer => ({
   refused: "missing",

@@ -2,112 +2,56 @@
 
 import * as z from "zod/mini";
 import type { Read } from "#cluster/records.ts";
+import type { Entry } from "#cluster/store.ts";
 import { type Change, type Identity, PLATFORM, type Placed } from "#core/ipam/identity.ts";
-import type {
-  AllocationStatus,
-  ClaimStatus,
-  Condition,
-  Metadata,
-  PoolStatus,
-  VipSpec,
-  VipStatus,
-} from "#core/ipam/objects.ts";
-import { allocationSpec, claimSpec } from "#serve/kinds/ip-claim.ts";
-import { poolSpec } from "#serve/kinds/ip-pool.ts";
-import { ownerReferences } from "#serve/kinds/metadata.ts";
-import { block, familyName } from "#serve/kinds/network.ts";
+import { allocationSpec, claimSpec } from "#core/ipam/kinds/ip-claim.ts";
+import { poolSpec } from "#core/ipam/kinds/ip-pool.ts";
+import { storedMetadata } from "#core/ipam/kinds/metadata.ts";
+import { vipSpec } from "#core/ipam/kinds/proxy.ts";
+import { allocationStatus, claimStatus, poolStatus, vipStatus } from "#core/ipam/kinds/status.ts";
+import type { Item } from "#serve/objects.ts";
+import { intern, internFields } from "./intern.ts";
+import { versionAt } from "./versions.ts";
 
-const texts = z.record(z.string(), z.string());
-const metadata = z.looseObject({
-  name: z.string(),
-  namespace: z.optional(z.string()),
-  uid: z.string(),
-  generation: z.number(),
-  creationTimestamp: z.string(),
-  labels: z.optional(texts),
-  annotations: z.optional(texts),
-  ownerReferences: z.optional(ownerReferences),
-  managedFields: z.optional(z.array(z.unknown())),
-}) satisfies z.ZodMiniType<Metadata>;
-const conditions = z.array(
-  z.looseObject({
-    type: z.string(),
-    status: z.enum(["True", "False"]),
-    reason: z.string(),
-    message: z.string(),
-    lastTransitionTime: z.string(),
-    observedGeneration: z.number(),
-  }) satisfies z.ZodMiniType<Condition>,
-);
-const capacityOf = <Count extends z.ZodMiniType>(count: Count) =>
-  z.looseObject({ total: count, allocated: count, available: count });
-
-const poolStatus = z.looseObject({
-  phase: z.enum(["Ready", "Exhausted"]),
-  ipFamily: familyName,
-  allocatedCIDR: z.optional(block),
-  capacity: capacityOf(z.number()),
-  exactCapacity: z.optional(capacityOf(z.string())),
-  largestFreePrefix: z.optional(z.number()),
-  utilizationPercent: z.number(),
-  fragmentation: z.number(),
-  conditions,
-}) satisfies z.ZodMiniType<PoolStatus>;
-const claimStatus = z.looseObject({
-  phase: z.enum(["Pending", "Bound"]),
-  allocatedCIDR: z.optional(block),
-  boundAllocationRef: z.optional(z.looseObject({ name: z.string() })),
-  conditions,
-}) satisfies z.ZodMiniType<ClaimStatus>;
-const allocationStatus = z.looseObject({
-  phase: z.literal("Ready"),
-  allocatedCIDR: block,
-  conditions,
-}) satisfies z.ZodMiniType<AllocationStatus>;
-
-/** What we do not know of its spec is kept as it is. */
-const vipSpec = z.looseObject({
-  poolRef: z.optional(z.looseObject({ name: z.string() })),
-  address: z.optional(z.string()),
-  ipv6Address: z.optional(z.string()),
-  addressFamily: z.optional(z.string()),
-}) satisfies z.ZodMiniType<VipSpec>;
-const vipStatus = z.looseObject({
-  allocatedAddress: z.optional(block),
-  allocatedIPv6Address: z.optional(block),
-  conditions,
-}) satisfies z.ZodMiniType<VipStatus>;
-
-/** What stands beside the object. */
-const beside = {
-  /** Its place within its transaction. */
-  n: z.number().check(z.int(), z.minimum(0), z.maximum(127)),
-  from: z.optional(z.string()),
-  requestId: z.optional(z.string()),
-};
-const record = <Spec extends z.ZodMiniType, Status extends z.ZodMiniType>(
+const record = <Spec extends z.core.$ZodShape, Status extends z.ZodMiniType>(
   spec: Spec,
   status: Status,
-) => z.object({ metadata, spec, status, ...beside });
-const pool = record(z.looseObject(poolSpec.shape), poolStatus).check(
-  z.refine(
-    ({ spec, status, from }) =>
-      spec.parentPoolRef === undefined || (isOfPool(from) && status.allocatedCIDR !== undefined),
-    "a child needs the key of its parent in from, and its block in status.allocatedCIDR",
+) =>
+  z.object({
+    metadata: storedMetadata,
+    spec: z.object(spec),
+    status,
+    /** Its place within its transaction. */
+    n: z.number().check(z.int(), z.minimum(0), z.maximum(127)),
+    from: z.optional(z.string()),
+    requestId: z.optional(z.string()),
+    byOperator: z.optional(z.literal(true)),
+  });
+
+/** These schemas only validate. The object is the stored JSON itself, so unknown fields are preserved. */
+const records = {
+  pools: record(poolSpec.shape, poolStatus).check(
+    z.refine(
+      ({ spec, status, from }) =>
+        spec.parentPoolRef === undefined ||
+        (status.allocatedCIDR === undefined ? status.phase === "Pending" : isOfPool(from)),
+      "a child needs the key of its parent in from, and its block in status.allocatedCIDR",
+    ),
+    z.refine(
+      ({ status }) => status.phase === "Pending" || status.ipFamily !== undefined,
+      "status.ipFamily is missing",
+    ),
   ),
-);
-const claim = record(z.looseObject(claimSpec.shape), claimStatus);
-const vip = record(vipSpec, vipStatus);
-const allocation = record(z.looseObject(allocationSpec.shape), allocationStatus).check(
-  z.refine(({ from }) => isOfPool(from), "an allocation needs the key of its pool in from"),
-);
+  claims: record(claimSpec.shape, claimStatus),
+  vips: record(vipSpec.shape, vipStatus),
+  allocations: record(allocationSpec.shape, allocationStatus).check(
+    z.refine(({ from }) => isOfPool(from), "an allocation needs the key of its pool in from"),
+  ),
+  nodes: z.never("nodes are not stored under this key"),
+};
+type StoredRecord = z.infer<(typeof records)[keyof typeof records]>;
 
 const isOfPool = (from = ""): boolean => parseKey(from)?.kind === "pools";
-
-export interface StoredObject {
-  readonly placed: Placed;
-  readonly n: number;
-}
 
 /** The last word of a transaction on a key. */
 export interface WrittenChange {
@@ -132,56 +76,43 @@ export function parseKey(key: string): Identity | undefined {
     : undefined;
 }
 
-export function readRecord(identity: Identity, text: string): Read<StoredObject> {
-  let json: unknown;
+/** `isOwn`: this server has just written the text, so validation is skipped. */
+export function readRecord(
+  identity: Identity,
+  { value, revision }: Entry,
+  isOwn: boolean,
+): Read<Item> {
+  let stored: StoredRecord;
   try {
-    json = JSON.parse(text);
+    stored = JSON.parse(value);
   } catch {
-    return { fault: "it is no JSON" };
+    return { fault: "it is not JSON" };
   }
-  const { kind, ...place } = identity;
-  switch (kind) {
-    case "pools":
-      return understood(place, z.safeParse(pool, json), (object) => ({ kind, ...place, object }));
-    case "claims":
-      return understood(place, z.safeParse(claim, json), (object) => ({ kind, ...place, object }));
-    case "allocations":
-      return understood(place, z.safeParse(allocation, json), (object) => ({
-        kind,
-        ...place,
-        object,
-      }));
-    case "vips":
-      return understood(place, z.safeParse(vip, json), (object) => ({ kind, ...place, object }));
-    case "nodes":
-      return { fault: "nothing of this kind is kept there" };
-  }
-}
-
-interface Beside {
-  readonly n: number;
-  readonly from?: string | undefined;
-  readonly requestId?: string | undefined;
-}
-
-function understood<Data extends Beside & { readonly metadata: Metadata }>(
-  { name }: Omit<Identity, "kind">,
-  read: z.core.util.SafeParseResult<Data>,
-  place: (object: Omit<Data, keyof Beside>) => Placed,
-): Read<StoredObject> {
-  if (!read.success) {
-    const [issue] = read.error.issues;
-    return { fault: `${issue?.path.join(".") ?? ""}: ${issue?.message ?? ""}` };
-  }
-  const { n, from, requestId, ...object } = read.data;
-  if (object.metadata.name !== name) return { fault: `it is of an object ${object.metadata.name}` };
-  const beside = {
-    ...(from === undefined ? {} : { from }),
-    ...(requestId === undefined ? {} : { requestId }),
+  const issue = isOwn ? undefined : z.safeParse(records[identity.kind], stored).error?.issues[0];
+  if (issue !== undefined) return { fault: `${issue.path.join(".")}: ${issue.message}` };
+  const { metadata, spec, status, n, from, requestId, byOperator } = stored;
+  if (metadata.name !== identity.name)
+    return { fault: `it describes another object, ${metadata.name}` };
+  const object = {
+    metadata: internFields(metadata),
+    spec: intern(spec),
+    status: internFields(status),
   };
-  return { value: { placed: { ...place(object), ...beside }, n } };
+  const item = {
+    kind: intern(identity.kind),
+    project: intern(identity.project),
+    namespace: intern(identity.namespace),
+    name: metadata.name,
+    object,
+    from: intern(from),
+    requestId,
+    byOperator,
+    version: versionAt(revision, n),
+  };
+  // The schema of this kind has validated the object.
+  return { value: item as Item };
 }
 
-export function writeRecord({ object, from, requestId }: Placed, n: number): string {
-  return JSON.stringify({ ...object, n, from, requestId });
+export function writeRecord({ object, from, requestId, byOperator }: Placed, n: number): string {
+  return JSON.stringify({ ...object, n, from, requestId, byOperator });
 }

@@ -1,19 +1,20 @@
-// Claims and virtual addresses that wait for a pool, and which of them may get of one now.
+// Claims, child pools and virtual addresses that wait for a pool, and which of them to try again.
 
-import { isUnbound } from "#core/ipam/decide.ts";
+import { isTerminating } from "#core/ipam/finalizers.ts";
 import { matches } from "#core/ipam/find-pool.ts";
 import { keyOf } from "#core/ipam/identity.ts";
-import type { Actor } from "#core/ipam/request.ts";
+import { type Consumer, actorFor, isPending } from "#core/ipam/pending.ts";
+import { isSame } from "#core/ipam/same.ts";
 import type { Change, Item, Objects } from "#serve/objects.ts";
 
 export class Seekers {
   readonly #objects: Pick<Objects, "list">;
   /** By their keys. */
-  readonly #waiting = new Map<string, Item>();
-  /** Pools that came, or have more room, since it was last looked who could have of them. */
-  readonly #news = new Map<string, Item<"pools">>();
-  /** Keys of those who may get of a pool now. */
-  readonly #hopeful = new Set<string>();
+  readonly #waiting = new Map<string, Consumer>();
+  /** Pools that changed since the last look. The earlier state counts too: a pool that no longer matches changes the reason. */
+  readonly #news = new Map<string, readonly (Item<"pools"> | undefined)[]>();
+  /** Keys to try. Objects that need one exact block go first, before another object takes it. */
+  readonly #hopeful = { exact: new Set<string>(), any: new Set<string>() };
 
   constructor(objects: Pick<Objects, "list">) {
     this.#objects = objects;
@@ -23,38 +24,59 @@ export class Seekers {
     const item = after ?? before;
     if (item === undefined) return;
     const key = keyOf(item);
-    if (after === undefined || !isUnbound(after)) this.#waiting.delete(key);
+    if (after === undefined || !isPending(after) || isTerminating(after)) this.#waiting.delete(key);
     else {
       this.#waiting.set(key, after);
       // A pool that came in the same moment was not there yet for whoever planned this one.
-      if (mayGet(after, this.#objects.list("pools").items)) this.#hopeful.add(key);
+      if (mayGet(after, this.#objects.list("pools").items)) this.retry(after);
     }
-    if (after?.kind !== "pools") return;
-    const had = before?.kind === "pools" ? before.object.status.capacity.available : -1;
-    // Less room helps nobody.
-    if (after.object.status.capacity.available >= had) this.#news.set(key, after);
+    if (item.kind !== "pools" || this.#waiting.size === 0) return;
+    const [old, now] = [before, after].map((one) => (one?.kind === "pools" ? one : undefined));
+    if (!hasOnlyLessRoom(old, now)) this.#news.set(key, [this.#news.get(key)?.[0] ?? old, now]);
+  }
+
+  retry(item: Consumer): void {
+    const { spec, status } = item.object;
+    const isExact =
+      status.requestedCIDRs !== undefined || ("address" in spec && spec.address !== "");
+    this.#hopeful[isExact ? "exact" : "any"].add(keyOf(item));
   }
 
   /** At most so many, each once until there is something new. */
-  take(most: number): readonly Item[] {
-    const pools = [...this.#news.values()];
+  take(most: number): readonly Consumer[] {
+    const pools = [...this.#news.values()].flat().filter((pool) => pool !== undefined);
     this.#news.clear();
     if (pools.length > 0)
-      for (const [key, item] of this.#waiting) if (mayGet(item, pools)) this.#hopeful.add(key);
-    const keys = this.#hopeful.values().take(most).toArray();
-    for (const key of keys) this.#hopeful.delete(key);
-    return keys.flatMap((key) => this.#waiting.get(key) ?? []);
+      for (const item of this.#waiting.values()) if (mayGet(item, pools)) this.retry(item);
+    const taken: Consumer[] = [];
+    for (const keys of Object.values(this.#hopeful))
+      for (const key of keys) {
+        if (taken.length === most) return taken;
+        keys.delete(key);
+        const item = this.#waiting.get(key);
+        if (item !== undefined) taken.push(item);
+      }
+    return taken;
   }
 
   clear(): void {
-    for (const all of [this.#waiting, this.#news, this.#hopeful]) all.clear();
+    for (const all of [this.#waiting, this.#news, ...Object.values(this.#hopeful)]) all.clear();
   }
 }
 
-/** As its project may: whoever made it is not there any more. */
-export const actorFor = ({ project }: Pick<Item, "project">): Actor => ({ project });
+const hasOnlyLessRoom = (old: Item<"pools"> | undefined, now: Item<"pools"> | undefined): boolean =>
+  old !== undefined &&
+  now !== undefined &&
+  roomOf(now) < roomOf(old) &&
+  now.object.metadata.generation === old.object.metadata.generation &&
+  isSame(now.object.metadata.labels, old.object.metadata.labels);
 
-const mayGet = (item: Item, pools: readonly Item<"pools">[]): boolean => {
+const roomOf = ({ object: { status } }: Item<"pools">): number =>
+  Number((status.exactCapacity ?? status.capacity).available);
+
+function mayGet(item: Consumer, pools: readonly Item<"pools">[]): boolean {
+  const named = item.kind === "pools" ? item.object.spec.parentPoolRef : item.object.spec.poolRef;
+  if (named !== undefined) return pools.some(({ name }) => name === named.name);
   const wish = item.kind === "claims" ? item.object.spec : {};
   return pools.some((pool) => matches(actorFor(item), item.project, wish, pool));
-};
+}

@@ -29,7 +29,7 @@ export class View {
   readonly #cluster = new ClusterObjects();
   readonly #guards = new Map<string, Revision>();
   readonly #nonsense = new Map<string, NonsenseEntry>();
-  /** What this server writes: the view knows it again without reading it. */
+  /** What this server writes: the view need not validate it. */
   #expected: ReadonlyMap<string, WrittenChange> = new Map();
   /** Told of an entry that makes no sense. */
   readonly #trouble: (key: string, fault: string) => void;
@@ -44,8 +44,13 @@ export class View {
   ) {
     this.#trouble = trouble;
     this.#revision = revision;
+    this.load(entries);
+  }
+
+  /** Adds a page of the initial read. */
+  load(entries: readonly ObservedAt[]): void {
     for (const [key, entry] of entries) this.#observe(key, entry);
-    this.#followCluster(revision, 0);
+    this.#followCluster(this.#revision, 0);
   }
 
   get revision(): Revision {
@@ -94,12 +99,14 @@ export class View {
     const changes: Change[] = [];
     for (const [at, group] of Map.groupBy(observed, ([, change]) => change.revision)) {
       const gone = group.flatMap(([key, change]) => ("value" in change ? [] : [key])).toSorted();
+      const places = new Map(gone.map((key, index) => [key, DELETED + index]));
       const made = group.flatMap(
-        ([key, change]) => this.#observe(key, change, DELETED + gone.indexOf(key)) ?? [],
+        ([key, change]) => this.#observe(key, change, places.get(key)) ?? [],
       );
-      changes.push(...made.toSorted((one, other) => Number(one.version - other.version)));
+      for (const change of made.toSorted((one, other) => Number(one.version - other.version)))
+        changes.push(change);
       // Nodes write no objects of ours with their own.
-      changes.push(...this.#followCluster(at, made.length));
+      for (const change of this.#followCluster(at, made.length)) changes.push(change);
     }
     this.#revision = revision;
     const sizes = observed.map(([, change]) => ("value" in change ? change.value.length : 0));
@@ -124,21 +131,14 @@ export class View {
     // What was read page by page may be newer than the changes that follow.
     if (known !== undefined && known >= observed.revision) return undefined;
     this.#nonsense.delete(key);
-    if (text === undefined) {
+    if (!("value" in observed)) {
       this.books.apply({ ...identity, object: undefined });
       return this.#remove(before, versionAt(observed.revision, place));
     }
-    const own = this.#expected.get(key);
-    const read =
-      own?.text === text && own.change.object !== undefined
-        ? { value: { placed: own.change, n: own.n } }
-        : readRecord(identity, text);
-    if ("value" in read) {
-      const { placed, n } = read.value;
-      return this.#put(before, { ...placed, version: versionAt(observed.revision, n) });
-    }
+    const read = readRecord(identity, observed, this.#expected.get(key)?.text === text);
+    if ("value" in read) return this.#put(before, read.value);
     const { fault } = read;
-    const from = poolNamedIn(identity, text) ?? before?.from;
+    const from = poolNamedIn(identity, observed.value) ?? before?.from;
     this.#nonsense.set(key, { identity, revision: observed.revision, fault, from });
     this.#trouble(key, fault);
     // Not out of the books: what it had before stays taken.

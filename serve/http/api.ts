@@ -1,6 +1,7 @@
 // The Kubernetes-shaped API: from a request of somebody known to its answer.
 
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { type MayCreate, createAccessReview } from "#serve/access/access-review.ts";
 import type { Caller } from "#serve/access/caller.ts";
 import type { Objects } from "#serve/objects.ts";
 import { wantedForm } from "./accept.ts";
@@ -40,6 +41,7 @@ export interface ApiOptions {
   readonly signal: AbortSignal;
   /** Milliseconds since 1970. */
   readonly now?: () => number;
+  readonly mayCreate?: MayCreate;
   /** Compares the books with what was given out. */
   readonly check?: () => Promise<readonly object[]>;
   /** Hears of what no client can be told. */
@@ -47,7 +49,12 @@ export interface ApiOptions {
 }
 
 export function createApi({ check, onError, now = Date.now, ...options }: ApiOptions): Api {
-  const server: Server = { ...options, now, texts: createObjectTexts(options.objects) };
+  const server: Server = {
+    mayCreate: createAccessReview(undefined),
+    ...options,
+    now,
+    texts: createObjectTexts(options.objects),
+  };
   return async (caller, request, response) => {
     try {
       const { project, route, query } = readTarget(request.url ?? "");

@@ -1,9 +1,10 @@
 // A request's body: read up to a limit, as JSON or YAML.
 
 import type { IncomingMessage } from "node:http";
-import { type YAMLMap, parseDocument, visit } from "yaml";
+import { decodeText } from "#state/decode-text.ts";
 import { type Parsed, parseJson } from "./json-text.ts";
 import { StatusError, badRequest } from "./status.ts";
+import { parseYaml } from "./yaml-text.ts";
 
 /** A manifest has a few kilobytes; annotations may be large. */
 export const MAX_BODY_BYTES = 256 * 1024;
@@ -30,9 +31,11 @@ export async function readBody(
       "UnsupportedMediaType",
       `the body of the request was in an unknown format - accepted media types include: ${Object.keys(accepted).join(", ")}`,
     );
-  const text = bytes.toString("utf8");
+  const text = decodeText(bytes);
   // Clients send JSON as YAML, which it is; reading it as JSON is quick.
-  return form === "yaml" && !/^\s*\{/.test(text) ? parseYaml(text) : parseJson(text);
+  if (form === "json" || /^\s*\{\s*["}]/.test(text)) return parseJson(text);
+  if (text.length > MAX_YAML_BYTES) throw tooLarge(MAX_YAML_BYTES);
+  return parseYaml(text);
 }
 
 /** By events: an iterator takes longer to make than most bodies to read. */
@@ -62,35 +65,3 @@ const tooLarge = (limit: number): StatusError =>
     "RequestEntityTooLarge",
     `the body has more than ${limit} bytes, which is the limit`,
   );
-
-/** Without aliases, which can make gigabytes of a few lines. */
-function parseYaml(text: string): Parsed {
-  if (text.length > MAX_YAML_BYTES) throw tooLarge(MAX_YAML_BYTES);
-  try {
-    // The package compares each key with all others; a set of them does it in time.
-    const document = parseDocument(text, {
-      uniqueKeys: false,
-      logLevel: "silent",
-      prettyErrors: false,
-    });
-    if (document.errors.length > 0) throw badRequest("the body is no YAML document");
-    const duplicates: string[] = [];
-    visit(document, {
-      Alias: () => {
-        throw badRequest("the body has YAML aliases, which are not read");
-      },
-      Map: (_key, map) => void duplicates.push(...duplicateKeys(map)),
-    });
-    // Through JSON, so that keys are texts, and what JSON does not have is gone.
-    const { value } = parseJson(JSON.stringify(document.toJS({ maxAliasCount: 0 })) ?? "null");
-    return { value, duplicates };
-  } catch (thrown) {
-    if (thrown instanceof StatusError) throw thrown;
-    throw badRequest("the body is no YAML document");
-  }
-}
-
-function duplicateKeys({ items }: YAMLMap): string[] {
-  const seen = new Set<string>();
-  return items.map(({ key }) => String(key)).filter((key) => seen.size === seen.add(key).size);
-}

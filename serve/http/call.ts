@@ -1,12 +1,14 @@
 // One request for objects, with all that is known of it before anything is done.
 
 import type { IncomingMessage, ServerResponse } from "node:http";
+import type { MayCreate } from "#serve/access/access-review.ts";
 import type { Item, Objects } from "#serve/objects.ts";
 import type { Form } from "./accept.ts";
 import type { AllTexts, ObjectTexts } from "./object-text.ts";
 import { type Presenter, createPresenter } from "./presenter.ts";
 import type { Place } from "./route.ts";
 import type { Scope } from "./scope.ts";
+import { isForeign } from "./shared-view.ts";
 import { badRequest } from "./status.ts";
 import type { Included } from "./table.ts";
 
@@ -14,6 +16,7 @@ import type { Included } from "./table.ts";
 export interface Server {
   readonly objects: Objects;
   readonly texts: AllTexts;
+  readonly mayCreate: MayCreate;
   /** Milliseconds since 1970. */
   readonly now: () => number;
   /** Aborted when the server closes: watches end then. */
@@ -30,8 +33,7 @@ export interface Call extends Server, Place {
 
 export function presenterOf({ texts, scope, resource, form, query, now }: Call): Presenter {
   const { project } = scope.caller;
-  const of = (item: Item): ObjectTexts =>
-    project === undefined || project === item.project ? texts : texts.forOthers;
+  const of = (item: Item): ObjectTexts => (isForeign(project, item) ? texts.forOthers : texts);
   return createPresenter(
     {
       shown: (_, item) => of(item).shown(resource, item),

@@ -1,5 +1,6 @@
 // PUT and PATCH: an object is read, thought anew, and written if nobody was faster.
 
+import { hasFinalizers, isTerminating } from "#core/ipam/finalizers.ts";
 import type { Refusal } from "#core/ipam/refusal.ts";
 import type { Item } from "#serve/objects.ts";
 import { mediaType, readBody } from "./body.ts";
@@ -8,13 +9,14 @@ import { createFrom, isTaken } from "./create.ts";
 import { jsonPatch } from "./json-patch.ts";
 import { fieldOf } from "./field-path.ts";
 import type { Parsed } from "./json-text.ts";
-import { type Manifest, readManifest, validationOf } from "./manifest.ts";
+import { type Manifest, blocksIn, readManifest, validationOf } from "./manifest.ts";
 import { mergePatch } from "./merge-patch.ts";
 import type { Shown } from "./object-text.ts";
 import { type Owner, readOwners } from "./owned-fields.ts";
+import { VERSION } from "./resources.ts";
 import { currentItem, refuseStrangers, seenItem } from "./scope.ts";
 import { applied, ownersAfterUpdate } from "./server-side-apply.ts";
-import { StatusError, badRequest } from "./status.ts";
+import { LastingConflict, StatusError, badRequest, forbidden } from "./status.ts";
 import {
   type Draft,
   isDryRun,
@@ -41,7 +43,7 @@ export async function replace(call: Call, name: string): Promise<void> {
   const manifest = manifestOf(call, body, warnings);
   const isPinned = pins(body.value);
   const item = await change(call, name, isPinned, (live) => updated(call, live, manifest));
-  sendItem(call, 200, item, warnings);
+  sendChanged(call, body, item, warnings);
 }
 
 export async function patch(call: Call, name: string): Promise<void> {
@@ -52,14 +54,17 @@ export async function patch(call: Call, name: string): Promise<void> {
     [APPLY]: "yaml",
   });
   const type = mediaType(call.request);
-  if (type === APPLY) return apply(call, name, body);
+  if (type === APPLY)
+    return apply(call, name, body).catch((thrown: unknown) => {
+      throw thrown instanceof LastingConflict ? thrown.asInvalid() : thrown;
+    });
   const warnings: Warnings = new Set();
   const patched = type === JSON_PATCH ? jsonPatch : mergePatch;
   const item = await change(call, name, pins(body.value), (live) => {
     const value = patched(live, body.value);
     return updated(call, live, manifestOf(call, { ...body, value }, warnings));
   });
-  sendItem(call, 200, item, warnings);
+  sendChanged(call, body, item, warnings);
 }
 
 /** Server-side apply: makes the object where there is none. */
@@ -73,6 +78,15 @@ async function apply(call: Call, name: string, body: Parsed): Promise<void> {
   if ((wanted.metadata.managedFields ?? []).length > 0)
     throw badRequest("metadata.managedFields must be nil");
   if ((await seenItem(call, name)) === undefined) {
+    const { scope, resource, namespace } = call;
+    const denial = await call.mayCreate(scope.caller, {
+      group: resource.group,
+      version: VERSION,
+      resource: resource.plural,
+      namespace,
+      name,
+    });
+    if (denial !== undefined) throw forbidden(denial);
     const { owners } = applied({ metadata: {}, spec: {} }, wanted, [], { writer, force });
     try {
       return sendItem(call, 201, await createFrom(call, { manifest: wanted, owners }), warnings);
@@ -95,7 +109,24 @@ async function apply(call: Call, name: string, body: Parsed): Promise<void> {
       owners: result.owners,
     };
   });
+  sendChanged(call, body, item, warnings);
+}
+
+/** Only a new object takes its blocks from the status of a manifest. */
+function sendChanged(call: Call, body: Parsed, item: Item, warnings: Warnings): void {
+  const held = blocksIn(item.object.status);
+  for (const block of blocksIn(fieldOf(body.value, "status") ?? {}))
+    if (!held.includes(block))
+      warnings.add(
+        `status names ${block}, but ${item.name} already exists and has ${held.join(", ") || "no block"}`,
+      );
   sendItem(call, 200, item, warnings);
+}
+
+/** The answer to the update that completes a deletion. */
+function withoutFinalizers<One extends Item>(item: One): One {
+  const { finalizers: _removed, ...metadata } = item.object.metadata;
+  return { ...item, object: { ...item.object, metadata } };
 }
 
 /** Whether the client says which version it means to change. */
@@ -126,7 +157,10 @@ async function change(call: Call, name: string, isPinned: boolean, edit: Edit): 
         ...condition,
         dryRun: isDryRun(call.query),
       }));
-    if (!("refused" in answer)) return answer.item;
+    if (!("refused" in answer))
+      return isTerminating(item) && !hasFinalizers(wanted)
+        ? withoutFinalizers(answer.item)
+        : answer.item;
     if (answer.refused !== "changed" || attempt === MAX_TRIES) throw refusalOf(call, name, answer);
     await objects.fresh();
   }

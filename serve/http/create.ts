@@ -2,7 +2,7 @@
 
 import { createHash, randomUUID } from "node:crypto";
 import type { Item } from "#serve/objects.ts";
-import { isObjectName } from "#serve/kinds/metadata.ts";
+import { isObjectName } from "#core/ipam/kinds/metadata.ts";
 import { readBody } from "./body.ts";
 import type { Call } from "./call.ts";
 import { readManifest, validationOf } from "./manifest.ts";

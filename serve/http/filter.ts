@@ -5,6 +5,7 @@ import type { Call } from "./call.ts";
 import { fieldOf, textOf } from "./field-path.ts";
 import { shows } from "./resources.ts";
 import { parseFieldSelector, parseLabelSelector } from "./selectors.ts";
+import { isForeign, sharedView } from "./shared-view.ts";
 
 export function filterOf(call: Call): (item: Item) => boolean {
   const { resource, scope, namespace, name, query } = call;
@@ -20,7 +21,9 @@ export function filterOf(call: Call): (item: Item) => boolean {
     shows(resource, item) &&
     scope.sees(item) &&
     fitsLabels((key) => labelOf(item.object.metadata.labels, key)) &&
-    fitsFields((path) => textAt(item, path));
+    fitsFields((path) =>
+      textAt(isForeign(scope.caller.project, item) ? sharedView(item) : item, path),
+    );
 }
 
 const labelOf = (labels: Readonly<Record<string, string>> = {}, key: string): string | undefined =>

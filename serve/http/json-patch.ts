@@ -32,7 +32,8 @@ export function jsonPatch(target: unknown, patch: unknown): unknown {
   const copy = (source: unknown): unknown => {
     const text = JSON.stringify(source) ?? "null";
     copied += text.length;
-    if (copied > MAX_COPIED) throw refused("the patch copies too much");
+    if (copied > MAX_COPIED)
+      throw refused(`the patch copies too much: the limit is ${MAX_COPIED} characters`);
     return JSON.parse(text) as unknown;
   };
   for (const step of parsed.data) apply(root, step, copy);

@@ -2,9 +2,9 @@
 
 import { badRequest } from "./status.ts";
 
-const MAX_DEPTH = 64;
+export const MAX_DEPTH = 64;
 /** Fields and entries in all: each costs a thousand times what its characters do. A pool has at most some thousand. */
-const MAX_VALUES = 4_096;
+export const MAX_VALUES = 4_096;
 /** A text with more of them is refused for these; each is told to the client. */
 const MAX_DUPLICATES = 16;
 
@@ -77,7 +77,7 @@ function duplicatesIn(text: string): string[] {
     if (open.length > MAX_DEPTH) throw badRequest(`the body is nested more than ${MAX_DEPTH} deep`);
     if (values > MAX_VALUES) throw badRequest(`the body has more than ${MAX_VALUES} fields`);
     if (duplicates.length > MAX_DUPLICATES)
-      throw badRequest("the body is full of duplicate fields");
+      throw badRequest(`the body has more than ${MAX_DUPLICATES} duplicate fields`);
   }
   return duplicates;
 }

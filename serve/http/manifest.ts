@@ -3,8 +3,9 @@
 import * as z from "zod/mini";
 import english from "zod/v4/locales/en.js";
 import type { Wanted } from "#serve/objects.ts";
-import { writtenMetadata } from "#serve/kinds/metadata.ts";
-import { isRecord, textOf } from "./field-path.ts";
+import { writtenMetadata } from "#core/ipam/kinds/metadata.ts";
+import { exportedStatus } from "#core/ipam/kinds/status.ts";
+import { fieldOf, isRecord, textOf } from "./field-path.ts";
 import type { Parsed } from "./json-text.ts";
 import { type Resource, apiVersion } from "./resources.ts";
 import { type Cause, StatusError, badRequest } from "./status.ts";
@@ -12,6 +13,13 @@ import { type Cause, StatusError, badRequest } from "./status.ts";
 export interface Manifest {
   readonly metadata: z.infer<typeof writtenMetadata>;
   readonly spec: Wanted["spec"];
+  readonly status?: z.infer<typeof exportedStatus> | undefined;
+}
+
+/** The blocks that a status names, without repeats. */
+export function blocksIn(status: object = {}): readonly string[] {
+  const values = Object.keys(exportedStatus.shape).flatMap((field) => fieldOf(status, field) ?? []);
+  return [...new Set(values.map(textOf))].filter((text) => text !== "");
 }
 
 const validations = ["Strict", "Warn", "Ignore"] as const;
@@ -60,6 +68,10 @@ function typeChecked(resource: Resource, value: unknown): Record<string, unknown
         `the ${field} in the data (${quoted(textOf(given))}) does not match the expected one (${quoted(expected)})`,
       );
   }
+  // Kustomize sets a namespace on every kind that it does not know. Kubernetes ignores it on cluster-scoped objects.
+  const { metadata } = body;
+  if (isRecord(metadata) && (!resource.namespaced || metadata["namespace"] === ""))
+    delete metadata["namespace"];
   return body;
 }
 
@@ -89,7 +101,7 @@ function schemaOf(resource: Resource): z.ZodMiniType {
       metadata: z._default(writtenMetadata, {}),
       spec: z._default(resource.spec, {}),
       // Ours to write; people send back what they read.
-      status: z.optional(z.unknown()),
+      status: z.optional(exportedStatus),
     });
   schemas.set(resource, schema);
   return schema;

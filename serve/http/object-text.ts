@@ -1,8 +1,11 @@
-// Objects as JSON: made once for each version of an object, and kept as long as somebody holds it.
+// Objects as JSON: the texts of recently read objects are cached.
 
-import type { AllocationSpec, Metadata, PoolSpec } from "#core/ipam/objects.ts";
+import type { AllocationSpec, Metadata } from "#core/ipam/objects.ts";
+import { servedStatus } from "#core/ipam/readiness.ts";
 import type { Item, Objects, Version } from "#serve/objects.ts";
+import { RecentCache } from "#serve/recent-cache.ts";
 import { type Resource, apiVersion, isProxyPool, resources } from "./resources.ts";
+import { sharedView } from "./shared-view.ts";
 
 /** An object as its resource shows it. */
 export interface Shown {
@@ -15,6 +18,8 @@ export interface Shown {
 
 /** Entries in the status of a ProxyIPPool: for people to look at; the allocations are objects of their own. */
 const MAX_ALLOCATIONS = 1_000;
+/** For each resource: enough for two full pages of a list. */
+const CACHED_CHARACTERS = 4 * 1_048_576;
 
 export interface ObjectTexts {
   shown(resource: Resource, item: Item): Shown;
@@ -31,22 +36,23 @@ export interface AllTexts extends ObjectTexts {
 export function createObjectTexts(objects: Pick<Objects, "list">): AllTexts {
   const allocations = createAllocationIndex(objects);
   const shown = (resource: Resource, item: Item) => shownAs(resource, item, allocations);
-  const forOthers = (resource: Resource, item: Item): Shown => {
-    const { spec, ...rest } = shownAs(resource, item, () => []);
-    const { allowedProjects: _others, ...told }: PoolSpec = spec;
-    return { ...rest, spec: told };
-  };
+  const forOthers = (resource: Resource, item: Item): Shown =>
+    shownAs(resource, sharedView(item), () => []);
   return { ...keptTexts(shown), forOthers: keptTexts(forOthers) };
 }
 
 function keptTexts(shown: ObjectTexts["shown"]): ObjectTexts {
-  const texts = new Map(resources.map((resource) => [resource, new WeakMap<Item, string>()]));
+  const texts = new Map(
+    resources.map((resource) => [resource, new RecentCache<Item, string>(CACHED_CHARACTERS)]),
+  );
   return {
     shown,
     text(resource, item) {
       const kept = texts.get(resource);
-      const text = kept?.get(item) ?? JSON.stringify(shown(resource, item));
-      kept?.set(item, text);
+      const cached = kept?.get(item);
+      if (cached !== undefined) return cached;
+      const text = JSON.stringify(shown(resource, item));
+      kept?.set(item, text, text.length);
       return text;
     },
   };
@@ -65,7 +71,7 @@ const shownAs = (
     ...(item.version === 0n ? {} : { resourceVersion: String(item.version) }),
   },
   spec: item.object.spec,
-  status: item.object.status,
+  status: servedStatus(item),
   ...(item.kind === "pools" && isProxyPool(resource)
     ? proxyPool(item, allocations(item.object.metadata.name))
     : {}),

@@ -2,8 +2,8 @@
 
 import { createHash } from "node:crypto";
 import * as z from "zod/mini";
-import { writtenMetadata } from "#serve/kinds/metadata.ts";
-import { isRecord } from "./field-path.ts";
+import { writtenMetadata } from "#core/ipam/kinds/metadata.ts";
+import { fieldOf, isRecord } from "./field-path.ts";
 import { type Resource, VERSION, resources } from "./resources.ts";
 
 const METADATA = "io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta";
@@ -64,17 +64,31 @@ const objectSchema = (resource: Resource): object => ({
 
 function schemaOf(schema: z.ZodMiniType): unknown {
   const { $schema: _, ...json } = z.toJSONSchema(schema, { target: "openapi-3.0", io: "input" });
-  return withAtomicLists(json);
+  return structural(json, "");
 }
 
-/** Whoever applies a list applies all of it. */
-function withAtomicLists(schema: unknown): unknown {
-  if (Array.isArray(schema)) return schema.map(withAtomicLists);
-  if (!isRecord(schema)) return schema;
-  const inner = Object.entries(schema).map(([name, value]) => [name, withAtomicLists(value)]);
+/** Kubernetes' structural form, which `kubectl explain` needs: every schema has one type, and none is a boolean. */
+function structural(schema: unknown, name: string): object {
+  if (!isRecord(schema)) return {};
+  const { properties, items, additionalProperties: rest, anyOf, propertyNames: _, ...own } = schema;
+  const type = own["type"] ?? (Array.isArray(anyOf) ? fieldOf(anyOf[0], "type") : undefined);
+  const isMap = fieldOf(rest, "type") !== undefined;
+  const fields = Object.entries(properties ?? {}).map(([field, one]) => [
+    field,
+    structural(one, field),
+  ]);
   return {
-    ...Object.fromEntries(inner),
-    ...(schema["type"] === "array" ? { "x-kubernetes-list-type": "atomic" } : {}),
+    ...own,
+    type: type ?? "object",
+    ...(fields.length > 0 && { properties: Object.fromEntries(fields) }),
+    ...(isMap && { additionalProperties: structural(rest, "") }),
+    ...((type === undefined || (isRecord(rest) && !isMap)) && {
+      "x-kubernetes-preserve-unknown-fields": true,
+    }),
+    ...(type === "array" && {
+      items: structural(items, ""),
+      "x-kubernetes-list-type": name === "finalizers" ? "set" : "atomic",
+    }),
   };
 }
 

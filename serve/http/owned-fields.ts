@@ -1,4 +1,4 @@
-// Which fields somebody has written, as Kubernetes' managedFields say it (FieldsV1). Lists are one field each.
+// Which fields somebody has written, as Kubernetes' managedFields say it (FieldsV1). Lists are one field each, except finalizers.
 
 import * as z from "zod/mini";
 import { isRecord } from "./field-path.ts";
@@ -60,12 +60,20 @@ export function writtenFields({
     readonly labels?: unknown;
     readonly annotations?: unknown;
     readonly ownerReferences?: unknown;
+    readonly finalizers?: readonly string[] | undefined;
   };
   readonly spec: unknown;
 }): ReadonlyMap<string, unknown> {
   const { labels, annotations, ownerReferences } = metadata;
-  return new Map(leavesOf({ metadata: { labels, annotations, ownerReferences }, spec }, []));
+  const finalizers = Object.fromEntries((metadata.finalizers ?? []).map((name) => [name, true]));
+  return new Map(
+    leavesOf({ metadata: { labels, annotations, ownerReferences, finalizers }, spec }, []),
+  );
 }
+
+/** Finalizers are a set: each controller owns its own entry, whose name is the third step of the path. */
+export const isInFinalizers = (steps: readonly string[]): boolean =>
+  steps[0] === "metadata" && steps[1] === "finalizers";
 
 function leavesOf(value: unknown, path: readonly string[]): [string, unknown][] {
   if (value === undefined) return [];
@@ -77,6 +85,10 @@ function leavesOf(value: unknown, path: readonly string[]): [string, unknown][] 
 
 /** Entries of lists are named in other ways than by `f:`; for us they are the list. */
 function pathsIn(tree: Readonly<Record<string, unknown>>, path: readonly string[]): string[] {
+  if (isInFinalizers(path))
+    return Object.keys(tree)
+      .filter((name) => name.startsWith('v:"'))
+      .map((name) => JSON.stringify([...path, name.slice(3, -1)]));
   const below = Object.entries(tree).filter(([name]) => name.startsWith("f:"));
   if (below.length === 0 || path.length >= MAX_DEPTH)
     return path.length === 0 ? [] : [JSON.stringify(path)];
@@ -86,13 +98,17 @@ function pathsIn(tree: Readonly<Record<string, unknown>>, path: readonly string[
 }
 
 /** Nothing that objects inherit has a name that begins so. */
-type Tree = { [name: `f:${string}`]: Tree };
+type Tree = { [name: `${"f" | "v"}:${string}`]: Tree };
 
 function treeOf(fields: Fields): object {
   const root: Tree = {};
   for (const field of fields) {
     let branch = root;
-    for (const step of JSON.parse(field) as readonly string[]) branch = branch[`f:${step}`] ??= {};
+    const steps = JSON.parse(field) as readonly string[];
+    for (const [depth, step] of steps.entries())
+      branch = branch[
+        depth === 2 && isInFinalizers(steps) ? (`v:"${step}"` as const) : (`f:${step}` as const)
+      ] ??= {};
   }
   return root;
 }

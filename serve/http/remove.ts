@@ -1,14 +1,15 @@
 // DELETE of one object, and of all that a selector fits.
 
 import * as z from "zod/mini";
+import { hasFinalizers } from "#core/ipam/finalizers.ts";
 import type { Answer, Item } from "#serve/objects.ts";
 import { readBody } from "./body.ts";
-import { type Call, versionOf } from "./call.ts";
+import { type Call, isTrue, versionOf } from "./call.ts";
 import { filterOf } from "./filter.ts";
 import { sendJson } from "./reply.ts";
 import { currentItem, refuseStrangers } from "./scope.ts";
 import { badRequest, success } from "./status.ts";
-import { isDryRun, refusalOf } from "./write.ts";
+import { isDryRun, refusalOf, sendItem } from "./write.ts";
 
 /** Deletions that are on their way at one time: the port makes few transactions of them. */
 const TOGETHER = 100;
@@ -16,6 +17,7 @@ const TOGETHER = 100;
 /** Of Kubernetes' DeleteOptions, what means something here. */
 const optionsSchema = z.object({
   propagationPolicy: z.optional(z.string()),
+  orphanDependents: z.nullish(z.boolean()),
   dryRun: z._default(z.array(z.string()).check(z.maxLength(8)), []),
   preconditions: z._default(
     z.object({ uid: z.optional(z.string()), resourceVersion: z.optional(z.string()) }),
@@ -31,6 +33,8 @@ export async function removeOne(call: Call, name: string): Promise<void> {
   refuseStrangers(call.scope, call.resource, item);
   const answer = await submit(call, item, options);
   if ("refused" in answer) throw refusalOf(call, name, answer);
+  if (hasFinalizers(answer.item.object.metadata))
+    return sendItem(call, 200, answer.item, new Set());
   const { group, plural } = call.resource;
   sendJson(
     call.response,
@@ -81,12 +85,13 @@ const submit = (
     dryRun: isDryRun(query, dryRun),
   });
 
-async function optionsOf({ request }: Call): Promise<Options> {
+async function optionsOf({ request, query }: Call): Promise<Options> {
   const body = await readBody(request, { "application/json": "json", "application/yaml": "yaml" });
   const parsed = z.safeParse(optionsSchema, body?.value ?? {});
   if (!parsed.success) throw badRequest("the body is no DeleteOptions");
   // Kubernetes deletes what belongs to an object as soon as it does not find the object any more.
-  if (parsed.data.propagationPolicy === "Orphan")
+  const { propagationPolicy = query.get("propagationPolicy"), orphanDependents } = parsed.data;
+  if (propagationPolicy === "Orphan" || (orphanDependents ?? isTrue(query, "orphanDependents")))
     throw badRequest(
       "propagationPolicy Orphan is not offered: take the ownerReferences away first",
     );

@@ -2,10 +2,10 @@
 
 import type * as z from "zod/mini";
 import type { Kind, PoolSpec } from "#core/ipam/objects.ts";
-import { allocationSpec, claimSpec } from "#serve/kinds/ip-claim.ts";
-import { poolSpec } from "#serve/kinds/ip-pool.ts";
-import { nodeSpec } from "#serve/kinds/node.ts";
-import { proxyPoolSpec, vipSpec } from "#serve/kinds/proxy.ts";
+import { allocationSpec, claimSpec } from "#core/ipam/kinds/ip-claim.ts";
+import { poolSpec } from "#core/ipam/kinds/ip-pool.ts";
+import { nodeSpec } from "#core/ipam/kinds/node.ts";
+import { proxyPoolSpec, vipSpec } from "#core/ipam/kinds/proxy.ts";
 import {
   allocationStatus,
   claimStatus,
@@ -13,7 +13,7 @@ import {
   poolStatus,
   proxyPoolStatus,
   vipStatus,
-} from "#serve/kinds/status.ts";
+} from "#core/ipam/kinds/status.ts";
 import type { Item } from "#serve/objects.ts";
 
 export const OWN_GROUP = "ipam.cocoonstack.io";

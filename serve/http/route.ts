@@ -1,7 +1,7 @@
 // What an address means: Kubernetes' paths, below /projects/NAME too.
 
 import { type Resource, VERSION, resources } from "./resources.ts";
-import { badRequest, notFound } from "./status.ts";
+import { StatusError, badRequest, notFound } from "./status.ts";
 
 /** Objects of one resource, or one of them. */
 export interface Place {
@@ -37,7 +37,12 @@ export function readTarget(url: string): Target {
 }
 
 function parseTarget(url: string): Target {
-  if (url.length > MAX_TARGET) throw badRequest("the address is too long");
+  if (url.length > MAX_TARGET)
+    throw new StatusError(
+      414,
+      "BadRequest",
+      `the URL exceeds the limit of ${MAX_TARGET} characters`,
+    );
   const [path = "", ...query] = url.split("?");
   const steps = path
     .split("/")

@@ -5,7 +5,7 @@ import { type Caller, maySee } from "#serve/access/caller.ts";
 import type { Actor, Item, Objects } from "#serve/objects.ts";
 import { namesakes } from "./in-order.ts";
 import { type Resource, shows } from "./resources.ts";
-import { StatusError, forbidden, notFound } from "./status.ts";
+import { LastingConflict, forbidden, notFound } from "./status.ts";
 
 /** The platform's own project in an address, where an empty name cannot stand. */
 const PLATFORM = "-";
@@ -78,9 +78,7 @@ export function findItem(
   if (found.length < 2 || (scope.project !== undefined && platforms !== undefined))
     return platforms ?? found[0];
   const projects = found.map(({ project }) => (project === "" ? PLATFORM : project));
-  throw new StatusError(
-    409,
-    "Conflict",
+  throw new LastingConflict(
     `${resource.plural} ${JSON.stringify(name)} exists in several projects (${projects.slice(0, 5).join(", ")}); name one by the address /projects/NAME, as \`cocoon-net kubeconfig --project\` does`,
     { name, group: resource.group, kind: resource.plural },
   );

@@ -35,7 +35,8 @@ export function parseFieldSelector(text: string | undefined, known: readonly str
 
 /** Split at the commas outside of brackets. */
 function partsOf(text = ""): string[] {
-  if (text.length > MAX_SELECTOR) throw badRequest("the selector is too long");
+  if (text.length > MAX_SELECTOR)
+    throw badRequest(`the selector is too long: the limit is ${MAX_SELECTOR} characters`);
   const parts: string[] = [];
   let start = 0;
   let inside = false;
@@ -48,7 +49,8 @@ function partsOf(text = ""): string[] {
       start = at + 1;
     }
   }
-  if (parts.length > MAX_REQUIREMENTS) throw badRequest("the selector has too many requirements");
+  if (parts.length > MAX_REQUIREMENTS)
+    throw badRequest(`the selector has too many requirements: the limit is ${MAX_REQUIREMENTS}`);
   return parts.filter((part) => part !== "");
 }
 

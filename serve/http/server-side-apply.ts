@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { isRecord } from "./field-path.ts";
-import { type Fields, type Owner, writtenFields } from "./owned-fields.ts";
+import { type Fields, type Owner, isInFinalizers, writtenFields } from "./owned-fields.ts";
 import { StatusError } from "./status.ts";
 
 /** The one who writes, and when. */
@@ -105,7 +105,13 @@ function refuseConflicts(others: readonly Owner[], differing: Fields): void {
 
 const stepsOf = (path: string): readonly string[] => JSON.parse(path) as readonly string[];
 
-function setField(document: object, steps: readonly string[], value: unknown): void {
+function setFinalizer({ metadata }: Document, name: string | undefined, isPresent: boolean): void {
+  const others = (metadata.finalizers ?? []).filter((one) => one !== name);
+  Object.assign(metadata, { finalizers: isPresent ? [...others, name] : others });
+}
+
+function setField(document: Document, steps: readonly string[], value: unknown): void {
+  if (isInFinalizers(steps)) return setFinalizer(document, steps[2], true);
   let parent = document as Record<string, unknown>;
   for (const step of steps.slice(0, -1)) {
     const next = Object.hasOwn(parent, step) ? parent[step] : undefined;
@@ -116,7 +122,8 @@ function setField(document: object, steps: readonly string[], value: unknown): v
   parent[steps.at(-1) ?? ""] = value;
 }
 
-function removeField(document: object, steps: readonly string[]): void {
+function removeField(document: Document, steps: readonly string[]): void {
+  if (isInFinalizers(steps)) return setFinalizer(document, steps[2], false);
   let parent: unknown = document;
   for (const step of steps.slice(0, -1)) {
     if (!isRecord(parent) || !Object.hasOwn(parent, step)) return;

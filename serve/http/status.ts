@@ -40,6 +40,21 @@ export class StatusError extends Error {
   }
 }
 
+/** A conflict that a retry cannot resolve, unlike a lost race. */
+export class LastingConflict extends StatusError {
+  constructor(message: string, about: About = {}) {
+    super(409, "Conflict", message, about);
+  }
+
+  /** For server-side apply, where kubectl answers every Conflict by recommending --force-conflicts. */
+  asInvalid(): StatusError {
+    const { message, about } = this;
+    const field = about.causes?.[0]?.field ?? "spec";
+    const causes = [{ reason: "FieldValueDuplicate", message, field }];
+    return new StatusError(422, "Invalid", message, { ...about, causes });
+  }
+}
+
 export const badRequest = (message: string, causes?: readonly Cause[]): StatusError =>
   new StatusError(400, "BadRequest", message, causes === undefined ? {} : { causes });
 
@@ -78,14 +93,17 @@ export function statusOfRefusal(refusal: Refusal, about: About): StatusError {
   // Clients know this sentence.
   const message =
     refusal.refused === "exists" ? `${objectText(about)} already exists` : refusal.message;
-  return new StatusError(code, reason, message, {
+  const details = {
     ...about,
     // Clients look here for the pool that has no room.
     ...(refusal.refused === "exhausted" && pool !== undefined
       ? { name: pool, kind: "ippools" }
       : {}),
     ...(field === undefined ? {} : { causes: [{ reason: "FieldValueInvalid", message, field }] }),
-  });
+  };
+  return refusal.refused === "occupied"
+    ? new LastingConflict(message, details)
+    : new StatusError(code, reason, message, details);
 }
 
 /** How long a client should wait that came at a bad time. */

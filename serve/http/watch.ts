@@ -48,7 +48,7 @@ export async function watch(call: Call): Promise<void> {
 
 function wishOf(query: URLSearchParams): Wish {
   const from = versionOf(query.get("resourceVersion"));
-  const seconds = Math.min(numberOf(query, "timeoutSeconds") ?? MAX_SECONDS, MAX_SECONDS);
+  const seconds = Math.min(numberOf(query, "timeoutSeconds") || MAX_SECONDS, MAX_SECONDS);
   const streamsList = isTrue(query, "sendInitialEvents");
   const saysSo = (query.get("sendInitialEvents") ?? "") !== "";
   if (saysSo && query.get("resourceVersionMatch") !== "NotOlderThan")
@@ -58,7 +58,7 @@ function wishOf(query: URLSearchParams): Wish {
     from: isAnywhere ? undefined : from,
     initial: streamsList ? "objects-and-end" : isAnywhere && !saysSo ? "objects" : "none",
     bookmarks: isTrue(query, "allowWatchBookmarks"),
-    seconds: Math.max(1, seconds),
+    seconds,
   };
 }
 

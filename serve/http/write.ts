@@ -1,12 +1,13 @@
 // What all changes have in common: who writes, what the port is asked for, and the answer.
 
 import { isDeepStrictEqual } from "node:util";
+import { clientFields } from "#core/ipam/metadata.ts";
 import type { PoolSpec } from "#core/ipam/objects.ts";
 import type { Refusal } from "#core/ipam/refusal.ts";
 import type { Item, Wanted } from "#serve/objects.ts";
 import { type Call, presenterOf } from "./call.ts";
-import { fieldOf, isRecord } from "./field-path.ts";
-import type { Manifest } from "./manifest.ts";
+import { fieldOf } from "./field-path.ts";
+import { type Manifest, blocksIn } from "./manifest.ts";
 import { type Owner, writeOwners } from "./owned-fields.ts";
 import { sendText, warningText } from "./reply.ts";
 import { apiVersion, isProxyPool } from "./resources.ts";
@@ -39,11 +40,10 @@ export function isDryRun(query: URLSearchParams, body: readonly string[] = []): 
 
 export function wantedOf(call: Call, project: string, draft: Draft, before?: Item): Wanted {
   const { resource, scope } = call;
-  const { labels, annotations, ownerReferences } = draft.manifest.metadata;
+  const requestedCIDRs = blocksIn(draft.manifest.status);
   const wanted = {
-    ...(labels === undefined ? {} : { labels }),
-    ...(annotations === undefined ? {} : { annotations }),
-    ...(ownerReferences === undefined ? {} : { ownerReferences }),
+    ...clientFields(draft.manifest.metadata),
+    ...(requestedCIDRs.length === 0 ? {} : { requestedCIDRs }),
     managedFields: writeOwners(draft.owners),
     spec: isProxyPool(resource)
       ? wholePool(draft.manifest.spec, before)
@@ -86,19 +86,20 @@ function ownedBy(project: string, kind: Item["kind"], spec: Wanted["spec"]): Wan
 }
 
 export const projectIn = (spec: Wanted["spec"]): string | undefined =>
-  isRecord(spec) && typeof spec["project"] === "string" ? spec["project"] : undefined;
+  "project" in spec && typeof spec["project"] === "string" ? spec["project"] : undefined;
 
 /** Whether everything that people write is as it was: such a write keeps the object's version. */
 export const isUnchanged = ({ object }: Item, wanted: Wanted): boolean =>
   isDeepStrictEqual(written(object.metadata, object.spec), written(wanted, wanted.spec));
 
 const written = (
-  { labels, annotations, ownerReferences, managedFields }: Omit<Wanted, "spec">,
+  { labels, annotations, ownerReferences, finalizers, managedFields }: Omit<Wanted, "spec">,
   spec: Wanted["spec"],
 ): object => ({
   labels: labels ?? {},
   annotations: annotations ?? {},
   ownerReferences: ownerReferences ?? [],
+  finalizers: finalizers ?? [],
   managedFields: managedFields ?? [],
   spec,
 });

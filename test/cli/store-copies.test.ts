@@ -99,6 +99,4 @@ test("what is no whole store or copy is refused, and what is there stays", async
   });
   await using store = await here.open();
   expect(await store.get(["/a"])).toMatchObject([{ key: "/a" }]);
-  const other = await runHere(["store", "backup", "-", "--store", "etcd://10.0.0.2"]);
-  expect([other.code, other.err]).toEqual([2, expect.stringContaining("etcdctl snapshot save")]);
 });

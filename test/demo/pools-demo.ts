@@ -1,7 +1,7 @@
 // The demo of pools and claims: a server without any Kubernetes, asked by kubectl and by our command, killed among its work.
 import { createHash, randomBytes } from "node:crypto";
 import { appendFile, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { numberedSteps, seconds, type Steps } from "./steps.ts";
 import { COCOON_NET, askSocket } from "#test/kit/broker-process.ts";
 import { attempt, run } from "#test/kit/process.ts";
@@ -9,6 +9,8 @@ import { type ServeProcess, startServe } from "#test/kit/serve-process.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
 
+/** The minor version. */
+const OLDEST_KUBECTL = 22;
 const STEPS = 12;
 /** Enough that the server is killed among them. */
 const MANY = 200;
@@ -36,7 +38,9 @@ type Person = ReturnType<typeof personWith>;
 
 function personWith(kubectl: string, env: Record<string, string>) {
   return {
-    kubectl: (words: string, input = "") => run([kubectl, ...words.split(" ")], { env, input }),
+    name: basename(kubectl),
+    /** kubectl, or our command where there is none. */
+    client: (words: string, input = "") => run([kubectl, ...words.split(" ")], { env, input }),
     cocoonNet: (words: string, input = "") =>
       run([COCOON_NET, ...words.split(" ")], { env, input }),
     /** What it is told; fails when it is not refused. */
@@ -55,37 +59,36 @@ async function demonstrate(steps: Steps, kubectl: string): Promise<void> {
     startServe([COCOON_NET], folder.path),
   );
   const operator = personWith(kubectl, server.env);
-  await steps.step("kubectl apply: pools below pools", () =>
-    operator.kubectl("apply -f -", HIERARCHY),
+  await steps.step(`${operator.name} apply: pools below pools`, () =>
+    operator.client("apply -f -", HIERARCHY),
   );
   steps.show(await operator.cocoonNet("pools tree"));
   await claim(steps, operator);
   await exhaust(steps, operator);
-  await steps.step("kubectl apply: a pool of virtual addresses, and one of them", () =>
-    operator.kubectl("apply -f -", VIPS),
+  await steps.step(`${operator.name} apply: a pool of virtual addresses, and one of them`, () =>
+    operator.client("apply -f -", VIPS),
   );
-  steps.show(await operator.kubectl("get proxyippools"));
+  steps.show(await operator.client("get proxyippools"));
   const tenants = await separate(steps, kubectl, server, folder.path);
   await survive(steps, operator, server);
   await steps.step("all is given back: every pool is empty, and goes", async () => {
-    await operator.kubectl("delete proxyvips --all");
+    await operator.client("delete proxyvip shop");
     await operator.cocoonNet(`release ${[...(await claimsOf(server)).keys()].join(" ")}`);
     for (const [project, tenant] of tenants) await tenant.cocoonNet(`delete ippool ${project}`);
     await operator.cocoonNet("delete ippool small vips zone-1a region-1 region-2 env");
-    const left = await operator.kubectl("get ippools,ipclaims,ipallocations --all-namespaces");
-    if (left !== "") throw new Error(`there is still:\n${left}`);
+    for (const kind of ["ippools", "ipclaims", "ipallocations"]) {
+      const left = await operator.client(`get ${kind} --all-namespaces -o json`);
+      if (JSON.parse(left).items.length > 0) throw new Error(`there is still:\n${left}`);
+    }
   });
 }
 
 async function claim(steps: Steps, operator: Person): Promise<void> {
   const spec = { poolRef: { name: "zone-1a" }, prefixLength: 24 };
-  const block = await steps.step("kubectl create: a claim, with its block in the answer", () =>
-    operator.kubectl(
-      "create -o jsonpath={.status.allocatedCIDR} -f -",
-      manifest("IPClaim", "web", spec),
-    ),
+  await steps.step(`${operator.name} apply: a claim, which is bound at once`, () =>
+    operator.client("apply -f -", manifest("IPClaim", "web", spec)),
   );
-  steps.show(block);
+  steps.show(await operator.client("get ipclaim web"));
   const words = "claim zone-1a --length 24 --name db";
   steps.show(await steps.step(`cocoon-net ${words}`, () => operator.cocoonNet(words)));
 }
@@ -196,13 +199,20 @@ async function claimsOf({ env }: ServeProcess): Promise<ReadonlyMap<string, stri
   return new Map(items.map(({ metadata, status }) => [metadata.name, status.allocatedCIDR]));
 }
 
+async function findClient(): Promise<string> {
+  const { stdout } = await attempt(["sh", "-c", "kubectl version --client -o json"]);
+  if (Number(/"minor": "(\d+)/.exec(stdout)?.[1]) >= OLDEST_KUBECTL) return "kubectl";
+  console.log(`demo: no kubectl 1.${OLDEST_KUBECTL} or later found; using cocoon-net instead`);
+  return COCOON_NET;
+}
+
 // Process 1 of its namespace gets no signal that it does not ask for; its end is the end of all it started.
 for (const signal of ["SIGINT", "SIGTERM"] as const) {
   process.once(signal, () => process.exit(130));
 }
 const steps = numberedSteps(STEPS);
 try {
-  await demonstrate(steps, process.argv[2] ?? "kubectl");
+  await demonstrate(steps, await findClient());
   console.log(`the demo is over after ${seconds(steps.elapsed())}; nothing of it is left`);
 } catch (error) {
   console.error(error instanceof Error ? error.message : error);

@@ -7,7 +7,7 @@ const SETUP = resolve(import.meta.dirname, "../setup/kubernetes.sh");
 
 /** Where the program is; fetched when it is missing. */
 export async function kubernetesProgram(
-  name: "kubectl" | "kube-apiserver" | "kube-controller-manager",
+  name: "helm" | "kubectl" | "kube-apiserver" | "kube-controller-manager",
 ): Promise<string> {
   return join((await run([SETUP, name])).trim(), name);
 }

@@ -13,6 +13,7 @@ export interface ServeProcess extends AsyncDisposable {
   readonly url: string;
   /** Its state folder's part for the server: tokens and certificates. */
   readonly files: string;
+  pid(): number | undefined;
   /** Starts it (again) and waits until it is ready. */
   start(): Promise<void>;
   /** SIGKILL, and waits for its end. */
@@ -39,6 +40,7 @@ export async function startServe(
     env,
     url: `https://127.0.0.1:${port}`,
     files: join(state, "serve"),
+    pid: () => process?.pid,
     async start() {
       const started = start([...command, "serve"], { env: settings });
       process = started;

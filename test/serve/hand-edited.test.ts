@@ -115,7 +115,7 @@ test("the check names each entry that was changed by hand, and what to do", asyn
   const found = await books.check();
   const about = found.map(({ check, detail: told }) => `${check}: ${told}`).join("\n");
   for (const words of [
-    "the entry makes no sense: it is no JSON",
+    "the entry makes no sense: it is not JSON",
     "pool main: allocs/-/default/c-",
     "has 10.9.9.9/32, which does not lie in it",
     "both have 10.0.0.1/32",

@@ -45,7 +45,7 @@ export class ChangeLog {
       while (seen < this.#newest) {
         seen += 1n;
         const all = this.#changes.get(seen) ?? [];
-        changes.push(...all.filter(({ key }) => key.startsWith(prefix)));
+        for (const change of all) if (change.key.startsWith(prefix)) changes.push(change);
       }
       if (changes.length > 0) yield { changes, revision: seen };
       else await this.#next(signal);

@@ -1,5 +1,7 @@
 // Copies of an embedded store: one is made while a process may have it, and takes the store's place while none has.
 
+import { Keys } from "#cluster/keys.ts";
+import { type PoolRecords, isObjectKey } from "#cluster/pools-backup.ts";
 import { encodeChanges, visitChanges } from "#journal/changes.ts";
 import { folderDisk } from "#journal/disk.ts";
 import { readInUse } from "#journal/read.ts";
@@ -35,7 +37,33 @@ export async function copyStore(path: string, time: string): Promise<string> {
       `no copy was made of ${path}: ${condition === "missing" ? "no store is there" : `it is damaged: ${detail}`}`,
       { hint: "check the path; an earlier copy is taken in by cocoon-net store restore" },
     );
-  return formatCopyFile(KIND, { time, keys: kept.keys.size }, encodeChanges(allLines(kept)));
+  return formatCopy(kept, time);
+}
+
+const formatCopy = (kept: Kept, time: string): string =>
+  formatCopyFile(KIND, { time, keys: kept.keys.size }, encodeChanges(allLines(kept)));
+
+const ROOT = `${new Keys().root}/`;
+
+/** Pools from etcd or Redis are saved as an embedded store, so every backup can be restored to every kind of store. */
+export function copyOfPools(records: PoolRecords, time: string): string {
+  const revision = 1n;
+  const keys = new Map(
+    records
+      .entries()
+      .map(([name, value]) => [ROOT + name, { entry: { key: ROOT + name, value, revision } }]),
+  );
+  return formatCopy({ revision, keys, sessions: new Map(), made: new Map() }, time);
+}
+
+export function poolsInCopy({ kept }: StoreCopy): PoolRecords {
+  const records = new Map<string, string>();
+  for (const [key, { entry }] of kept.keys) {
+    const name = key.slice(ROOT.length);
+    if (entry !== undefined && key.startsWith(ROOT) && isObjectKey(name))
+      records.set(name, entry.value);
+  }
+  return records;
 }
 
 /** Throws `unsupported-version` for a copy of a later release, `invalid-config` for what is no whole copy; `path` is for messages. */
@@ -62,8 +90,12 @@ export async function replaceStore(
   trouble: (error: BrokerError) => void,
 ): Promise<string | undefined> {
   try {
-    const { newest } = (await readLines(folderDisk(path))).rest;
-    const revision = kept.revision + SKIPPED_REVISIONS;
+    const {
+      rest: { newest },
+      kept: present,
+    } = await readLines(folderDisk(path));
+    const revision =
+      (present.revision > kept.revision ? present.revision : kept.revision) + SKIPPED_REVISIONS;
     return await replaceJournal(path, {
       newest,
       first: () => allLines({ ...kept, revision }),

@@ -2,26 +2,46 @@
 
 import type { Entry, PageOptions } from "#cluster/store.ts";
 import { SortedList } from "#core/sorted-list.ts";
+import { PackedValues, type Slot } from "./packed-values.ts";
+
+type Stored = Slot & Omit<Entry, "value">;
 
 export class Entries {
-  readonly #entries = new SortedList<Pick<Entry, "key">, Entry>((one, other) =>
+  readonly #values = new PackedValues();
+  readonly #entries = new SortedList<Pick<Entry, "key">, Stored>((one, other) =>
     compareBytes(one.key, other.key),
   );
 
   constructor(entries: readonly Entry[]) {
-    for (const entry of entries) this.put(entry);
+    // In key order, so that a range read decompresses each block once.
+    for (const entry of entries.toSorted((one, other) => compareBytes(one.key, other.key)))
+      this.put(entry);
   }
 
   get(key: string): Entry | undefined {
-    return this.#entries.find({ key });
+    const stored = this.#entries.find({ key });
+    return stored && this.#entryOf(stored);
   }
 
-  put(entry: Entry): void {
-    this.#entries.put(entry);
+  put({ key, value, revision }: Entry): void {
+    this.#forget(key);
+    const stored = { key, revision, data: "", index: 0 };
+    this.#values.write(stored, value);
+    this.#entries.put(stored);
   }
 
   delete(key: string): void {
+    this.#forget(key);
     this.#entries.delete({ key });
+  }
+
+  #forget(key: string): void {
+    const stored = this.#entries.find({ key });
+    if (stored !== undefined) this.#values.forget(stored);
+  }
+
+  #entryOf(stored: Stored): Entry {
+    return { key: stored.key, value: this.#values.read(stored), revision: stored.revision };
   }
 
   page(prefix: string, { limit, after = "" }: PageOptions) {
@@ -31,7 +51,7 @@ export class Entries {
       if (!entry.key.startsWith(prefix)) break;
       if (entry.key === after) continue;
       if (entries.length === limit) return { entries, more: true };
-      entries.push(entry);
+      entries.push(this.#entryOf(entry));
     }
     return { entries, more: false };
   }

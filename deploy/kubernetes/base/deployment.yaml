@@ -8,8 +8,7 @@ spec:
   strategy: { type: Recreate }
   template:
     spec:
-      # It asks the API server for nothing.
-      automountServiceAccountToken: false
+      serviceAccountName: cocoon-net-serve
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -28,6 +27,8 @@ spec:
             - --tls-cert=/certificate/tls.crt
             - --tls-key=/certificate/tls.key
             - --requestheader-ca=/front-proxy/requestheader-client-ca-file
+            # Asked whether a server-side apply may create its object.
+            - --kubernetes-api=https://kubernetes.default.svc
             # No projects: the cluster's roles decide (docs/serve.md).
             - --requestheader-project-key=
           env:

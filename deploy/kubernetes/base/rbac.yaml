@@ -27,3 +27,26 @@ rules:
   - apiGroups: [ipam.cocoonstack.io, novaedge.io]
     resources: [ippools, ipallocations, proxyippools]
     verbs: [create, update, patch, delete, deletecollection]
+---
+# The server's own identity. Its only right is to ask what a user may do.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: cocoon-net-serve
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: cocoon-net-serve
+rules:
+  - apiGroups: [authorization.k8s.io]
+    resources: [subjectaccessreviews]
+    verbs: [create]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: cocoon-net-serve
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: cocoon-net-serve }
+subjects:
+  - { kind: ServiceAccount, name: cocoon-net-serve, namespace: kube-system }

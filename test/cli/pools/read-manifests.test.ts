@@ -40,7 +40,7 @@ test("a folder is its manifests by name, and nothing else", async () => {
   await expect(readManifests([join(folder.path, "none.yaml")])).rejects.toThrow("no such file");
 });
 
-const bomb = `a: &a [x, x, x, x, x, x, x, x, x, x]\nb: &b [*a, *a, *a, *a, *a, *a, *a, *a, *a, *a]\nc: [*b, *b, *b, *b, *b, *b, *b, *b, *b, *b]\n`;
+const bomb = `a: &a [x, x, x, x, x, x, x, x, x, x]\nb: &b [*a, *a, *a, *a, *a, *a, *a, *a, *a, *a]\nc: &c [*b, *b, *b, *b, *b, *b, *b, *b, *b, *b]\nd: &d [${"*c, ".repeat(10)}]\ne: [${"*d, ".repeat(10)}]\n`;
 
 test.each([
   ["metadata: {}", "apiVersion is missing"],

@@ -104,7 +104,7 @@ test("a tenant takes of his own pools and of those shared with him; of all other
   expect(claim("common")).toBe("10.4.0.0/28");
   const forbidden = (name: string) => ({
     refused: "forbidden",
-    message: `project beta may not use a pool ${name}, or there is none`,
+    message: `project beta may not use a pool ${name}, or there is none; set spec.waitForPool: true to wait for it`,
   });
   expect(claim("own", "alpha")).toEqual(forbidden("own"));
   expect(claim("none")).toEqual(forbidden("none"));

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { type Identity, poolAt } from "#core/ipam/identity.ts";
 import type { ClaimSpec } from "#core/ipam/objects.ts";
-import { actorFor } from "#serve/books/seekers.ts";
+import { actorFor } from "#core/ipam/pending.ts";
 import { claimAt } from "#test/kit/books.ts";
 import { PlannedBooks } from "#test/kit/planned-books.ts";
 

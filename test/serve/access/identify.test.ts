@@ -57,7 +57,7 @@ describe("by TLS", () => {
     expect([await ask("one"), await ask("two")]).toEqual([401, 200]);
     await write(`${hashOf("three")} carol king\n`);
     await server.access.reload();
-    expect([await ask("two"), await ask("three")]).toEqual([200, 401]);
+    expect([await ask("two"), await ask("three")]).toEqual([401, 401]);
     expect(server.troubles.at(-1)?.message).toContain("tokens, line 1: the third word");
     expect(JSON.stringify(server.troubles)).not.toContain(hashOf("three"));
   });
@@ -150,6 +150,7 @@ describe("X-Remote-*", () => {
     const proxy = await front.client("front-proxy-client");
     const told = calledBy(await server.ask("/apis", { client: proxy, headers }));
     expect(told.caller).toEqual({
+      forwarded: { extra: { "cocoonstack.io/project": ["team-a"] } },
       user: "alice",
       groups: ["staff", "system:authenticated"],
       role: "tenant",

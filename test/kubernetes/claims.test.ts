@@ -27,7 +27,10 @@ test("a claim is bound in the answer to its creation, with an allocation of the 
   expect(status).toMatchObject({
     phase: "Bound",
     allocatedCIDR: "10.128.0.0/24",
-    conditions: [{ type: "Allocated", status: "True", reason: "AllocationSucceeded" }],
+    conditions: [
+      { type: "Allocated", status: "True", reason: "AllocationSucceeded" },
+      { type: "Ready", status: "True" },
+    ],
   });
   const { name } = status.boundAllocationRef;
   const allocated = `get ipallocation ${name} -o jsonpath={.status.allocatedCIDR}`;

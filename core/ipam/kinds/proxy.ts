@@ -1,8 +1,7 @@
 // ProxyIPPool and ProxyVIP of NovaEdge, as their manifests have them.
 
 import * as z from "zod/mini";
-import type { VipSpec } from "#core/ipam/objects.ts";
-import { poolSpec } from "./ip-pool.ts";
+import { poolSpec, waitForPool } from "./ip-pool.ts";
 import { objectName } from "./metadata.ts";
 import { addressOrBlock } from "./network.ts";
 
@@ -14,15 +13,16 @@ export const proxyPoolSpec = z.strictObject({ cidrs, addresses, autoAssign });
 const given = z.optional(
   z
     .union([z.literal(""), addressOrBlock])
-    .check(z.describe("Empty, with poolRef: one is allocated.")),
+    .check(z.describe("A fixed address. If empty, the server allocates one.")),
 );
 
 /** What else a VIP has, such as its mode and ports, is for those who announce it. */
 export const vipSpec = z.looseObject({
   poolRef: z.optional(
-    z.looseObject({ name: objectName }).check(z.describe("The pool to take an address from.")),
+    z.looseObject({ name: objectName }).check(z.describe("The pool to allocate from.")),
   ),
+  waitForPool,
   address: given,
   ipv6Address: given,
   addressFamily: z.optional(z.enum(["ipv4", "ipv6", "dual"])),
-}) satisfies z.ZodMiniType<VipSpec>;
+});

@@ -1,7 +1,6 @@
 // IPPool as a manifest has it.
 
 import * as z from "zod/mini";
-import type { PoolSpec } from "#core/ipam/objects.ts";
 import { isObjectName, labels, objectName } from "./metadata.ts";
 import { address, block, familyName, prefixLength } from "./network.ts";
 
@@ -10,39 +9,52 @@ const MAX_ADDRESSES = 1_024;
 const MAX_PROJECTS = 256;
 const edge = z.int().check(z.minimum(0), z.maximum(65_536));
 
+export const waitForPool = z.optional(
+  z
+    .boolean()
+    .check(
+      z.describe("If the pool is missing or full, accept the object as Pending and bind it later."),
+    ),
+);
+
 export const poolSpec = z.strictObject({
   project: z.optional(
-    objectName.check(z.describe("Whose pool it is. Set by the server; operators may choose it.")),
+    objectName.check(z.describe("The project that owns the pool. Only operators can choose it.")),
   ),
   visibility: z.optional(
     z
       .enum(["platform", "consumer", "shared"])
       .check(
         z.describe(
-          "platform: operators alone. consumer: its project. shared: also allowedProjects.",
+          "Who may allocate. platform: operators. consumer (default): the pool's project. shared: also allowedProjects.",
         ),
       ),
   ),
   allowedProjects: z.optional(
     z
-      .array(z.string().check(z.refine((name) => name === "*" || isObjectName(name), "is no name")))
+      .array(
+        z
+          .string()
+          .check(
+            z.refine((name) => name === "*" || isObjectName(name), "must be a project name or *"),
+          ),
+      )
       .check(
         z.maxLength(MAX_PROJECTS),
-        z.describe("Projects that may use a shared pool; * is every one."),
+        z.describe("Projects that may use a shared pool; * means all."),
       ),
   ),
   ipFamily: z.optional(familyName),
-  cidr: z.optional(
-    block.check(z.describe("The block of a root pool, which claims take blocks of.")),
-  ),
+  cidr: z.optional(block.check(z.describe("The block of a root pool."))),
   parentPoolRef: z.optional(
-    z
-      .strictObject({ name: objectName })
-      .check(z.describe("The pool that this one gets its block from.")),
+    z.strictObject({ name: objectName }).check(z.describe("The parent of a child pool.")),
   ),
   prefixLength: z.optional(
-    prefixLength.check(z.describe("With parentPoolRef: the length of that block.")),
+    prefixLength.check(
+      z.describe("Prefix length of the block that a child pool gets from its parent."),
+    ),
   ),
+  waitForPool,
   cidrs: z.optional(
     z
       .array(block)
@@ -57,15 +69,15 @@ export const poolSpec = z.strictObject({
       .check(z.maxLength(MAX_ADDRESSES), z.describe("Single addresses of an address pool.")),
   ),
   autoAssign: z.optional(
-    z.boolean().check(z.describe("Whether claims that name no pool may take from this one.")),
+    z.boolean().check(z.describe("Whether claims that name no pool may use this pool.")),
   ),
   allocation: z.optional(
     z.strictObject({
       minPrefixLength: z.optional(
-        prefixLength.check(z.describe("Of the largest block that a claim gets.")),
+        prefixLength.check(z.describe("Prefix length of the largest block that a claim gets.")),
       ),
       maxPrefixLength: z.optional(
-        prefixLength.check(z.describe("Of the smallest block that a claim gets.")),
+        prefixLength.check(z.describe("Prefix length of the smallest block that a claim gets.")),
       ),
       strategy: z.optional(
         z
@@ -85,9 +97,9 @@ export const poolSpec = z.strictObject({
         trailing: z.optional(edge.check(z.describe("Addresses at the end of each range."))),
         cidrs: z.optional(z.array(block).check(z.maxLength(MAX_CIDRS))),
       })
-      .check(z.describe("What is never given out.")),
+      .check(z.describe("Addresses that are never allocated.")),
   ),
-}) satisfies z.ZodMiniType<PoolSpec>;
+});
 
 export const poolSelector = z.strictObject({
   matchLabels: labels,

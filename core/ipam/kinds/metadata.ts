@@ -28,13 +28,13 @@ const labelKey = z
   .string()
   .check(
     z.maxLength(MAX_NAME + 1 + MAX_LABEL),
-    z.regex(/^([a-z0-9.-]+\/)?[A-Za-z0-9]([\w.-]{0,61}[A-Za-z0-9])?$/, "is no label's name"),
+    z.regex(/^([a-z0-9.-]+\/)?[A-Za-z0-9]([\w.-]{0,61}[A-Za-z0-9])?$/, "is not a valid label name"),
   );
 const labelValue = z
   .string()
   .check(
     z.maxLength(MAX_LABEL),
-    z.regex(/^([A-Za-z0-9]([\w.-]*[A-Za-z0-9])?)?$/, "is no label's value"),
+    z.regex(/^([A-Za-z0-9]([\w.-]*[A-Za-z0-9])?)?$/, "is not a valid label value"),
   );
 const few = z.refine<Record<string, string>>(
   (entries) => Object.keys(entries).length <= MAX_LABELS,
@@ -45,9 +45,9 @@ export const labels = z.record(labelKey, labelValue).check(few);
 const MAX_OWNERS = 64;
 const MAX_WORD = 512;
 const word = z.string().check(z.minLength(1), z.maxLength(MAX_WORD));
-export const ownerReferences = z
+const ownerReferences = z
   .array(
-    z.object({
+    z.strictObject({
       apiVersion: word,
       kind: word,
       name: word,
@@ -58,7 +58,45 @@ export const ownerReferences = z
   )
   .check(z.maxLength(MAX_OWNERS));
 
-/** What a request may hold. What is ours is accepted, since people send back what they read, and not looked at. */
+const MAX_FINALIZERS = 64;
+
+/** The metadata that clients set and the server stores. */
+export const clientMetadata = z.object({
+  labels: z.optional(labels),
+  annotations: z.optional(
+    z.record(labelKey, z.string().check(z.maxLength(MAX_ANNOTATION))).check(few),
+  ),
+  ownerReferences: z.optional(
+    ownerReferences.check(z.describe("Kubernetes deletes the object when its last owner is gone.")),
+  ),
+  finalizers: z.optional(
+    z
+      .array(labelKey)
+      .check(
+        z.maxLength(MAX_FINALIZERS),
+        z.describe("A deleted object keeps its addresses until this list is empty."),
+      ),
+  ),
+  managedFields: z.optional(z.array(z.unknown())),
+});
+
+const serverMetadata = z.object({
+  uid: z.string(),
+  generation: z.int().check(z.describe("Increases with each change of the spec.")),
+  creationTimestamp: z.string(),
+  deletionTimestamp: z.optional(
+    z.string().check(z.describe("Set while a deletion waits for finalizers.")),
+  ),
+});
+
+export const storedMetadata = z.object({
+  name: z.string(),
+  namespace: z.optional(z.string()),
+  ...serverMetadata.shape,
+  ...clientMetadata.shape,
+});
+
+/** The metadata of a request. Clients send back the server's fields, so these are accepted too. */
 export const writtenMetadata = z.strictObject({
   name: z.optional(
     objectName.check(
@@ -69,24 +107,14 @@ export const writtenMetadata = z.strictObject({
   generateName: z.optional(
     z.string().check(
       z.maxLength(MAX_NAME - 2 * ENDING),
-      z.refine((text) => text === "" || isObjectName(`${text}x`), "is no beginning of a name"),
-      z.describe("The beginning of a name that the server ends."),
+      z.refine((text) => text === "" || isObjectName(`${text}x`), "is not a valid name prefix"),
+      z.describe("A name prefix. The server appends a random suffix."),
     ),
   ),
   namespace: z.optional(objectName),
-  labels: z.optional(labels),
-  annotations: z.optional(
-    z.record(labelKey, z.string().check(z.maxLength(MAX_ANNOTATION))).check(few),
-  ),
-  ownerReferences: z.optional(
-    ownerReferences.check(
-      z.describe("With the last of these, Kubernetes' garbage collector deletes the object."),
-    ),
-  ),
-  managedFields: z.optional(z.array(z.unknown())),
+  ...clientMetadata.shape,
+  ...z.partial(serverMetadata).shape,
   resourceVersion: z.optional(z.string()),
-  uid: z.optional(z.string()),
-  generation: z.optional(z.unknown()),
-  creationTimestamp: z.optional(z.unknown()),
-  selfLink: z.optional(z.unknown()),
+  deletionGracePeriodSeconds: z.optional(z.int()),
+  selfLink: z.optional(z.string()),
 });

@@ -8,7 +8,7 @@ import { run } from "#test/kit/process.ts";
 import { startServe } from "#test/kit/serve-process.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 
-const ROOT = resolve(import.meta.dirname, "../../..");
+const ROOT = resolve(import.meta.dirname, "../..");
 const command = [process.execPath, join(ROOT, "cli/main.ts")] as const;
 
 /** What a command prints, where … stands for anything within a line. */

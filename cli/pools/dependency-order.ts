@@ -1,0 +1,55 @@
+// Orders objects so that a pool is created before, and deleted after, the objects that take space from it.
+
+import * as z from "zod/mini";
+import { blockOf } from "./object-text.ts";
+
+interface Entry {
+  readonly object: { readonly kind: string; readonly metadata: { readonly name: string } };
+}
+
+/** Deeper than any hierarchy; it ends a cycle of parents. */
+const MAX_LEVEL = 128;
+const child = z.object({ spec: z.object({ parentPoolRef: z.object({ name: z.string() }) }) });
+const fixed = z.object({ spec: z.object({ address: z.string().check(z.minLength(1)) }) });
+
+/** Within a level, objects that need one exact block go first, before another object takes it. */
+export function inCreationOrder<One extends Entry>(entries: readonly One[]): readonly One[] {
+  const levelOf = levels(entries);
+  const isExact = ({ object }: Entry): boolean =>
+    blockOf(object) !== undefined || z.safeParse(fixed, object).success;
+  return sortedBy(entries, (entry) => 2 * levelOf(entry) + (isExact(entry) ? 0 : 1));
+}
+
+export function inDeletionOrder<One extends Entry>(entries: readonly One[]): readonly One[] {
+  const levelOf = levels(entries);
+  return sortedBy(entries, (entry) => -levelOf(entry));
+}
+
+/** Root pools have level 0. Child pools follow, then allocations, then claims and VIPs. */
+function levels(entries: readonly Entry[]): (entry: Entry) => number {
+  const parentOf = ({ object }: Entry): string | undefined =>
+    z.safeParse(child, object).data?.spec.parentPoolRef.name;
+  const parents = new Map(
+    entries.filter(isPool).map((pool) => [pool.object.metadata.name, parentOf(pool)]),
+  );
+  return (entry) => {
+    if (!isPool(entry)) return MAX_LEVEL + (entry.object.kind === "IPAllocation" ? 1 : 2);
+    let level = 0;
+    for (
+      let name = parentOf(entry);
+      name !== undefined && level < MAX_LEVEL;
+      name = parents.get(name)
+    )
+      level++;
+    return level;
+  };
+}
+
+const isPool = ({ object }: Entry): boolean =>
+  object.kind === "IPPool" || object.kind === "ProxyIPPool";
+
+const sortedBy = <One>(entries: readonly One[], rankOf: (entry: One) => number): readonly One[] =>
+  entries
+    .map((entry) => ({ entry, rank: rankOf(entry) }))
+    .toSorted((one, other) => one.rank - other.rank)
+    .map(({ entry }) => entry);
