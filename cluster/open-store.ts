@@ -31,12 +31,3 @@ export async function openCentralStore(
     hint: `write an address that begins with ${Object.keys(backends).join(":, ")}: (docs/store.md)`,
   });
 }
-
-/** How copies are made of the store that is ours alone, and taken in. Throws `invalid-config` for any other. */
-export async function embeddedCopies(address = "") {
-  if (!address.startsWith("embedded:"))
-    throw new BrokerError("invalid-config", "only an embedded store is copied by cocoon-net", {
-      hint: "copy an etcd by etcdctl snapshot save, a Redis by its own files; or give --store embedded:/path",
-    });
-  return (await import("#cluster/stores/embedded/backend.ts")).copiesAt(address);
-}

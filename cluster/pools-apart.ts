@@ -38,7 +38,19 @@ export async function keepPoolsApart(
 ): Promise<PoolsApart> {
   if (blocks.length === 0) return { conditions: [], changes: [] };
   const [guard] = await store.get([keys.poolsGuard]);
-  for (const { name: path, value } of await readNamed(store, keys.pools, MAX_POOLS)) {
+  refuseOverlap(await readNamed(store, keys.pools, MAX_POOLS), blocks);
+  return {
+    conditions: [{ key: keys.poolsGuard, is: guard?.revision ?? "absent" }],
+    changes: [{ key: keys.poolsGuard, value: "{}" }],
+  };
+}
+
+/** `pools` are stored records, each named `project/name`. Throws like {@link keepPoolsApart}. */
+export function refuseOverlap(
+  pools: readonly { readonly name: string; readonly value: string }[],
+  blocks: readonly Prefix[],
+): void {
+  for (const { name: path, value } of pools) {
     const read = readAs(poolSchema, value);
     if ("fault" in read) continue;
     const { spec, status } = read.value;
@@ -52,10 +64,6 @@ export async function keepPoolsApart(
       if (taken !== undefined) throw overlap(block, taken, name);
     }
   }
-  return {
-    conditions: [{ key: keys.poolsGuard, is: guard?.revision ?? "absent" }],
-    changes: [{ key: keys.poolsGuard, value: "{}" }],
-  };
 }
 
 const overlap = (block: Prefix, taken: Prefix, pool: string): BrokerError =>
