@@ -62,4 +62,5 @@ export function keepAside(path: string, why: "damaged" | "replaced"): string | u
   return aside;
 }
 
-const isOfJournal = (name: string): boolean => name === CONTENTS || fileNumber(name) !== undefined;
+export const isOfJournal = (name: string): boolean =>
+  name === CONTENTS || fileNumber(name) !== undefined;

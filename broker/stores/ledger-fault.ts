@@ -14,6 +14,12 @@ export function openFault(thrown: unknown, path: string): BrokerError {
   );
 }
 
+/** Treating such a ledger as empty could allocate its addresses twice. */
+export const unknownFormat = (path: string, reason: string): BrokerError =>
+  new BrokerError("unsupported-version", `the ledger ${path} has an unknown format: ${reason}`, {
+    hint: "install the release that wrote it; or move the folder away, and the broker rebuilds the ledger from leases.json and the addresses in use",
+  });
+
 export function commitFault(thrown: unknown, path: string): BrokerError {
   const reason = toBrokerError(thrown).message;
   const options = { hint: nextStep(thrown, path), cause: thrown };
@@ -28,14 +34,14 @@ function nextStep(thrown: unknown, path: string): string {
   switch (errorName(thrown)) {
     case "ENOSPC":
     case "EDQUOT":
-      return `make room on the file system of ${path}; the ledger goes on by itself then`;
+      return `make room on the file system of ${path}; the broker then recovers without a restart`;
     case "EROFS":
       return `mount the file system of ${path} for writing, or set --state-dir to a folder on another one`;
     case "EACCES":
     case "EPERM":
       return `run as root, or make ${path} writable for the broker's user`;
     default:
-      return `check the disk under ${path} (kernel log); the ledger goes on by itself when it can be written`;
+      return `check the disk under ${path} (kernel log); the broker recovers when the disk is writable`;
   }
 }
 

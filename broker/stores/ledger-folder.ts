@@ -1,16 +1,19 @@
 // The ledger's folder: made, read, and put aside when it cannot be trusted.
 
+import { existsSync, renameSync } from "node:fs";
+import { join } from "node:path";
 import type { LedgerRecord } from "#core/ledger/record.ts";
 import type { LedgerStore } from "#core/ports.ts";
 import { folderDisk } from "#journal/disk.ts";
 import { keepAside, replaceJournal } from "#journal/replace.ts";
-import { makeFolder } from "#state/replace-file.ts";
+import { makeFolder, syncFolder } from "#state/replace-file.ts";
 import { openFault } from "./ledger-fault.ts";
-import { readLedger } from "./ledger-reading.ts";
+import { LMDB_FILE, type ReadLedger, readLedger } from "./ledger-reading.ts";
 import {
   COMMIT_LIMIT_MS,
   type LedgerOptions,
   ledgerStore,
+  linesOf,
   unsettledLines,
 } from "./ledger-store.ts";
 
@@ -22,7 +25,9 @@ import {
  */
 export async function openLedger(path: string, options: LedgerOptions): Promise<LedgerStore> {
   try {
-    const found = await readLedger(path);
+    let found = await readLedger(path);
+    if (found.isLmdb === true) found = await migrate(path, found, options);
+    else retireLmdbFile(path);
     const aside = found.isLost ? keepAside(path, "damaged") : undefined;
     makeFolder(path);
     const ledger = aside === undefined ? found.ledger : { ...found.ledger, aside };
@@ -44,7 +49,7 @@ export async function replaceLedger(
 ): Promise<string | undefined> {
   try {
     const { newest } = (await readLedger(path)).rest;
-    return await replaceJournal(path, {
+    const replaced = await replaceJournal(path, {
       newest,
       first: (aside) =>
         unsettledLines(
@@ -54,7 +59,37 @@ export async function replaceLedger(
       limit: COMMIT_LIMIT_MS,
       trouble,
     });
+    retireLmdbFile(path);
+    return replaced;
   } catch (error) {
     throw openFault(error, path);
   }
+}
+
+/** The LMDB file is retired only when the journal is durable. After a kill before that, the next start migrates again. */
+async function migrate(
+  path: string,
+  { ledger, rest }: ReadLedger,
+  { trouble }: LedgerOptions,
+): Promise<ReadLedger> {
+  const lines =
+    ledger.condition === "damaged"
+      ? unsettledLines(ledger, true)
+      : linesOf(ledger.records.map((record) => ({ op: "put", record })));
+  await replaceJournal(path, {
+    newest: rest.newest,
+    first: () => lines,
+    limit: COMMIT_LIMIT_MS,
+    trouble,
+  });
+  retireLmdbFile(path);
+  return readLedger(path);
+}
+
+/** Under its own name, release 11a00a46 would trust the outdated file after a downgrade. */
+function retireLmdbFile(path: string): void {
+  const file = join(path, LMDB_FILE);
+  if (!existsSync(file)) return;
+  renameSync(file, `${file}.migrated`);
+  syncFolder(path);
 }

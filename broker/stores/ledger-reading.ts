@@ -1,12 +1,14 @@
 // What a ledger's folder holds, read and left exactly as it is.
 
-import { statSync } from "node:fs";
+import { readdirSync, statSync } from "node:fs";
+import { join } from "node:path";
 import type { LedgerRecord } from "#core/ledger/record.ts";
 import type { LoadedLedger } from "#core/ports.ts";
 import { BrokerError } from "#core/errors.ts";
 import { type Disk, folderDisk } from "#journal/disk.ts";
 import { NewerJournal, type Rest, type VisitEntry, readInUse, readJournal } from "#journal/read.ts";
-import { openFault } from "./ledger-fault.ts";
+import { isOfJournal } from "#journal/replace.ts";
+import { openFault, unknownFormat } from "./ledger-fault.ts";
 import { decodeRecord } from "./record-codec.ts";
 
 /** Faults that are told in words; the others are counted. */
@@ -16,6 +18,11 @@ const MAX_FAULTS_TOLD = 5;
  */
 export const UNSETTLED = "unsettled";
 
+/** Release 11a00a46 kept the ledger in this file. */
+export const LMDB_FILE = "data.mdb";
+/** Files that hold no current record: temporary files, and what LMDB and its migration leave behind. */
+const LEFTOVER = /^(\..*|lost\+found|lock\.mdb|relaxed|data\.mdb\.migrated)$/;
+
 const NOTHING = { rest: { files: [], unflushed: [], newest: 0 }, isLost: false };
 
 export interface ReadLedger {
@@ -24,6 +31,8 @@ export interface ReadLedger {
   readonly rest: Rest;
   /** No file counts any more: the records are all that is left, and the next file begins with them. */
   readonly isLost: boolean;
+  /** The records come from {@link LMDB_FILE}, and must be migrated before anything is written. */
+  readonly isLmdb?: true;
 }
 
 /**
@@ -38,11 +47,19 @@ export async function readLedger(path: string): Promise<ReadLedger> {
     const detail = "a file where the ledger's folder belongs";
     return { ledger: { condition: "damaged", records: [], detail }, ...NOTHING, isLost: true };
   }
-  try {
-    return await readLedgerOn(folderDisk(path));
-  } catch (error) {
+  const names = readdirSync(path);
+  const journal = await readLedgerOn(folderDisk(path)).catch((error: unknown) => {
     throw error instanceof NewerJournal ? newerLedger(path, error) : error;
+  });
+  if (names.includes(LMDB_FILE)) {
+    const { readLmdbLedger } = await import("./lmdb-ledger.ts");
+    const ledger = await readLmdbLedger(join(path, LMDB_FILE), journal.ledger);
+    return ledger === undefined ? journal : { ...journal, ledger, isLmdb: true };
   }
+  const unknown = names.some(isOfJournal) ? undefined : names.find((name) => !LEFTOVER.test(name));
+  if (unknown !== undefined)
+    throw unknownFormat(path, `it holds ${JSON.stringify(unknown)} and no journal`);
+  return journal;
 }
 
 /** {@link readLedger} while a broker may write. Throws a BrokerError that names the path. */
@@ -118,6 +135,6 @@ const newerLedger = (path: string, { message }: NewerJournal): BrokerError =>
     "unsupported-version",
     `the ledger ${path} was written by a later release: ${message}`,
     {
-      hint: "install that release again; to stay with this one, stop the broker, move the folder away and start it: it takes up leases.json and what it finds on the node",
+      hint: "install that release again; to stay with this one, stop the broker, move the folder away and start it: it rebuilds the ledger from leases.json and the addresses in use",
     },
   );
