@@ -1,7 +1,12 @@
 // What the broker will write for the container runtime when it serves, and whether the operator agreed to it.
 
-import { join } from "node:path";
-import { containerNetwork, guestNetwork } from "#conflist/conflist.ts";
+import { join, resolve } from "node:path";
+import {
+  containerChain,
+  containerNetwork,
+  guestConflist,
+  guestNetwork,
+} from "#conflist/conflist.ts";
 import {
   type DefaultChange,
   type NetworkFile,
@@ -11,6 +16,11 @@ import {
   keptInWords,
   listNetworks,
 } from "#conflist/default-network.ts";
+import { chooseGuestChecks } from "#conflist/guest-checks.ts";
+import { containerConfFolder, findPlugin } from "#conflist/plugin-folders.ts";
+import { readRuntimeFolders } from "#conflist/runtime-config.ts";
+import { writeConflist } from "#conflist/write.ts";
+import { inWords, toBrokerError } from "#core/errors.ts";
 import type { Config } from "#config/load.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 
@@ -24,20 +34,68 @@ export interface NodeNetworks {
 }
 
 export async function planNetworks(
-  { cniConfDir, makeDefault: asked }: Pick<Config, "cniConfDir" | "makeDefault">,
+  config: Pick<Config, "cniBinDir" | "cniConfDir" | "makeDefault" | "sources">,
   existing: PoolFile | undefined,
 ): Promise<NodeNetworks> {
-  const files = await listNetworks(cniConfDir);
-  const makeDefault = asked || existing?.makeDefault === true || isDefaultFree(files);
+  const folder = await containerConfFolder(config);
+  const folderOf = (network: NetworkFile): string =>
+    network === guestNetwork ? config.cniConfDir : folder;
+  const files = await listNetworks(folder);
+  const makeDefault = config.makeDefault || existing?.makeDefault === true || isDefaultFree(files);
   const kept = keptDefault(files, makeDefault);
   const written = kept === undefined ? [containerNetwork, guestNetwork] : [guestNetwork];
-  const change = defaultChange(files, written);
+  const change = defaultChange(
+    files,
+    written.filter((network) => folderOf(network) === folder),
+  );
   return {
-    conflists: written.map(({ fileName }) => join(cniConfDir, fileName)),
+    conflists: written.map((network) => join(folderOf(network), network.fileName)),
     defaultNetwork: change,
     makeDefault,
-    warnings: kept === undefined ? [] : warningsOf(kept, change),
+    warnings: [
+      ...(kept === undefined ? [] : warningsOf(kept, change)),
+      ...(await missingPlugins(config.cniBinDir)),
+    ],
   };
+}
+
+/**
+ * Writes the VMs' conflist after `init` or `adopt`, as the Go version does. Returns a line for the operator.
+ * An existing file stays: the broker reads the Go version's guard settings from it.
+ */
+export async function writeGuestNetwork(config: Config, root = "/"): Promise<string> {
+  const { cniConfDir: folder, bridge } = config;
+  const path = join(folder, guestNetwork.fileName);
+  try {
+    const files = await listNetworks(folder);
+    if (files.some(({ fileName }) => fileName === guestNetwork.fileName)) return "";
+    const { after, displaces } = defaultChange(files, [guestNetwork]);
+    const isFirst = after?.fileName === guestNetwork.fileName;
+    if (
+      displaces ||
+      (isFirst && (await readRuntimeFolders(root)).some(({ conf }) => conf === resolve(folder)))
+    )
+      return `${path} is not written yet: it would become the container runtime's default network, and it gives containers no address. The broker writes it when it starts.\n`;
+    await writeConflist(
+      folder,
+      guestConflist(bridge, await chooseGuestChecks(config.cniConfDir, config)),
+    );
+    return `wrote ${path}\n`;
+  } catch (thrown) {
+    // The node has its pool by now, and the broker retries the write.
+    return `warning: ${path} is not written yet: ${inWords(toBrokerError(thrown))}\n`;
+  }
+}
+
+/** Checks the folder that `--cni-bin-dir` names. */
+async function missingPlugins(folder: string | undefined): Promise<readonly string[]> {
+  if (folder === undefined) return [];
+  const results = await Promise.allSettled(
+    containerChain.map((plugin) => findPlugin(plugin, [folder])),
+  );
+  return results.flatMap((result) =>
+    result.status === "rejected" ? inWords(toBrokerError(result.reason)) : [],
+  );
 }
 
 const warningsOf = (kept: NetworkFile, { displaces }: DefaultChange): readonly string[] => [

@@ -20,7 +20,7 @@ export interface ContainerConflistOptions {
   readonly bridge: string;
   /** Bytes; the smallest of the primary and secondary NICs. */
   readonly mtu: number;
-  /** One for each plugin of {@link containerChain}. */
+  /** One for each plugin of {@link containerChain} and each further one; {@link PORTMAP} is chained if it is listed. */
   readonly plugins: readonly PluginVersions[];
   /** The broker's socket, named in the conf only when it is not the default. */
   readonly socket: string;
@@ -38,6 +38,8 @@ export interface GuestChecks {
 
 /** Plugin binaries that the containers' network runs, IPAM included. */
 export const containerChain: readonly string[] = ["bridge", "cocoon-ipam"];
+/** Implements `hostPort` and `-p`. */
+export const PORTMAP = "portmap";
 /** Our networks and their files, in the order in which a runtime takes them. */
 export const containerNetwork = { fileName: "29-cocoon-net.conflist", network: "cocoon-net" };
 export const guestNetwork = { fileName: "30-cocoon-dhcp.conflist", network: "cocoon-dhcp" };
@@ -73,9 +75,9 @@ export function containerConflist(options: ContainerConflistOptions): Conflist {
     hairpinMode: true,
     mtu: options.mtu,
     ipam,
+    // No ipRanges: cri-dockerd would pass the node's podCIDR, which would replace the node's pool.
     capabilities: {
       ips: true,
-      ipRanges: true,
       mac: true,
       dns: true,
       "io.kubernetes.cri.pod-annotations": true,
@@ -85,7 +87,9 @@ export function containerConflist(options: ContainerConflistOptions): Conflist {
     cniVersion,
     cniVersions: versions,
     name: containerNetwork.network,
-    plugins: [bridge],
+    plugins: options.plugins.some(({ plugin }) => plugin === PORTMAP)
+      ? [bridge, { type: PORTMAP, capabilities: { portMappings: true } }]
+      : [bridge],
   });
 }
 

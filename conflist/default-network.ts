@@ -75,7 +75,7 @@ export const AGREEING_COMMAND = "cocoon-net conflist --make-default";
 /** What the operator is told of {@link keptDefault}. */
 export function keptInWords({ network, fileName }: NetworkFile): string {
   const use = network === guestNetwork.network ? ", which gives them no address" : "";
-  return `${containerNetwork.fileName} is not written: containers use ${network} (${fileName}) by default${use}, and nobody agreed to another network`;
+  return `${containerNetwork.fileName} is not written: containers use ${network} (${fileName}) by default${use}, and changing the default needs your consent`;
 }
 
 /** Byte order, as Go sorts names. */

@@ -1,35 +1,40 @@
 // Where CNI plugins are: in the folders that the container runtime's own configuration names, else in the two usual ones.
 
-import { globSync } from "node:fs";
 import { access } from "node:fs/promises";
-import { join, resolve } from "node:path";
-import { type TomlTable, type TomlValue, parse } from "smol-toml";
-import { BrokerError, asError } from "#core/errors.ts";
-import { readBounded } from "#state/read-bounded.ts";
+import { join } from "node:path";
+import { BrokerError } from "#core/errors.ts";
+import { readRuntimeFolders } from "./runtime-config.ts";
 
 /** Of Kubernetes' packages, and of the distributions'. */
 const USUAL_FOLDERS = ["/opt/cni/bin", "/usr/lib/cni"];
-const MAX_CONFIG_BYTES = 1_048_576;
-
-/** Files in the order in which they are read, where the last that names a folder is right: containerd-config.toml(5), crio.conf.d(5). */
-const runtimes: readonly { readonly files: readonly string[]; readonly keys: readonly string[] }[] =
-  [
-    {
-      files: ["containerd/config.toml", "containerd/conf.d/*.toml"],
-      keys: ["bin_dir", "bin_dirs"],
-    },
-    { files: ["crio/crio.conf", "crio/crio.conf.d/*"], keys: ["plugin_dir", "plugin_dirs"] },
-  ];
 
 /** `asked` is the setting, and wins. Throws a BrokerError where a configuration cannot be read. */
 export async function pluginFolders(
   asked: string | undefined,
-  etc = "/etc",
+  root = "/",
 ): Promise<readonly string[]> {
   if (asked !== undefined) return [asked];
-  const named = await Promise.all(runtimes.map(({ files, keys }) => foldersIn(etc, files, keys)));
-  const folders = [...new Set(named.flat())];
-  return folders.length === 0 ? USUAL_FOLDERS : folders;
+  const folders = new Set((await readRuntimeFolders(root)).flatMap(({ plugins }) => plugins));
+  return folders.size === 0 ? USUAL_FOLDERS : [...folders];
+}
+
+export interface ConfFolderSetting {
+  readonly cniConfDir: string;
+  readonly sources?: { readonly cniConfDir: string };
+}
+
+/**
+ * The folder of the containers' conflist: `--cni-conf-dir` if it is set, else the one that the runtime reads.
+ * The VMs' conflist always goes to `--cni-conf-dir`, because Cocoon does not follow a runtime's configuration.
+ */
+export async function containerConfFolder(
+  { cniConfDir, sources }: ConfFolderSetting,
+  root = "/",
+): Promise<string> {
+  if (sources?.cniConfDir !== "default") return cniConfDir;
+  // `pluginFolders` reports an unreadable configuration. It must not stop init or teardown.
+  const [runtime] = await readRuntimeFolders(root).catch(() => []);
+  return runtime?.conf ?? cniConfDir;
 }
 
 /** The plugin's path in the first of the folders that has it, as a runtime looks for it. Throws a BrokerError where none has. */
@@ -60,47 +65,3 @@ async function firstThere(plugin: string, folders: readonly string[]): Promise<s
       return path;
   return undefined;
 }
-
-async function foldersIn(
-  etc: string,
-  patterns: readonly string[],
-  keys: readonly string[],
-): Promise<readonly string[]> {
-  let folders: readonly string[] = [];
-  for (const pattern of patterns)
-    for (const file of globSync(pattern, { cwd: etc }).toSorted()) {
-      const found = valuesOf(await readToml(join(etc, file)), keys);
-      if (found.length > 0) folders = found;
-    }
-  return folders;
-}
-
-async function readToml(path: string): Promise<TomlTable> {
-  try {
-    return parse((await readBounded(path, MAX_CONFIG_BYTES)) ?? "");
-  } catch (thrown) {
-    const [reason] = asError(thrown).message.split("\n");
-    throw new BrokerError(
-      "system-failure",
-      `cannot read in ${path} where the CNI plugins are: ${reason}`,
-      { hint: "mend the file, or name the folder with --cni-bin-dir", cause: thrown },
-    );
-  }
-}
-
-/** Texts under these keys, in whichever table: containerd has moved its own twice. */
-function valuesOf(table: TomlTable, keys: readonly string[]): readonly string[] {
-  return Object.entries(table).flatMap(([key, value]) => {
-    if (keys.includes(key))
-      return [value]
-        .flat()
-        .filter(isPath)
-        .map((path) => resolve(path));
-    return isTable(value) ? valuesOf(value, keys) : [];
-  });
-}
-
-const isPath = (value: TomlValue): value is string => typeof value === "string" && value !== "";
-
-const isTable = (value: TomlValue): value is TomlTable =>
-  typeof value === "object" && !Array.isArray(value) && !(value instanceof Date);

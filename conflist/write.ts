@@ -2,9 +2,11 @@
 
 import { mkdir, open, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
-import { readBounded } from "#state/read-bounded.ts";
+import { decodeText } from "#state/decode-text.ts";
+import { readBytes } from "#state/read-bounded.ts";
 import { replaceFile } from "#state/replace-file.ts";
 import type { Conflist } from "./conflist.ts";
 
@@ -12,12 +14,32 @@ import type { Conflist } from "./conflist.ts";
 const FILE_MODE = 0o644;
 /** Far more than a runtime is ever given; the folder is others' too. */
 export const MAX_CONFLIST_BYTES = 1_048_576;
+/** An editor that saves in place leaves the file incomplete for a moment. */
+const SAVE_MILLISECONDS = 200;
+
+/** The parsed content of the conflist's file; undefined when the file is missing or is not JSON. */
+export async function readConflist(
+  folder: string,
+  { fileName }: Pick<Conflist, "fileName">,
+): Promise<unknown> {
+  const path = join(folder, fileName);
+  const bytes = await read(path);
+  if (bytes === undefined) return undefined;
+  const content = parse(decodeText(bytes));
+  if (content !== undefined) return content;
+  await delay(SAVE_MILLISECONDS);
+  return parse(decodeText((await read(path)) ?? bytes));
+}
 
 /** Puts the conflist in its place; the folder is made when it is missing. Throws a BrokerError (`system-failure`). */
 export async function writeConflist(folder: string, conflist: Conflist): Promise<void> {
   const path = join(folder, conflist.fileName);
   try {
     await mkdir(folder, { recursive: true, mode: 0o755 });
+    const before = await read(path);
+    // It may hold an operator's additions with a syntax error.
+    if (before?.length && parse(decodeText(before)) === undefined)
+      await replaceFile(`${path}.invalid`, [before], FILE_MODE);
     // Runtimes read only .conf, .conflist and .json: the temporary file, which ends in .new, is none of theirs.
     await replaceFile(path, conflist.text, FILE_MODE);
   } catch (thrown) {
@@ -27,9 +49,10 @@ export async function writeConflist(folder: string, conflist: Conflist): Promise
 
 /** Whether the file is missing or says something else than the conflist; blanks and the order of keys do not count. */
 export async function conflistDiffers(folder: string, conflist: Conflist): Promise<boolean> {
-  const content = await readText(join(folder, conflist.fileName));
+  const content = await read(join(folder, conflist.fileName));
   if (content === undefined) return true;
-  const found = parse(content);
+  // Runtimes read only UTF-8 without a byte order mark, so any other encoding differs.
+  const found = parse(content.toString());
   return found === undefined || !isDeepStrictEqual(found, JSON.parse(conflist.text));
 }
 
@@ -41,9 +64,9 @@ export async function removeConflist(
   { fileName, network }: Pick<Conflist, "fileName" | "network">,
 ): Promise<"removed" | "missing" | "foreign"> {
   const path = join(folder, fileName);
-  const content = await readText(path);
+  const content = await read(path);
   if (content === undefined) return "missing";
-  const found = parse(content);
+  const found = parse(decodeText(content));
   if (typeof found === "object" && found !== null && "name" in found && found.name !== network)
     return "foreign";
   try {
@@ -56,9 +79,9 @@ export async function removeConflist(
   }
 }
 
-async function readText(path: string): Promise<string | undefined> {
+async function read(path: string): Promise<Buffer | undefined> {
   try {
-    return await readBounded(path, MAX_CONFLIST_BYTES);
+    return await readBytes(path, MAX_CONFLIST_BYTES);
   } catch (thrown) {
     throw failure("read", path, thrown);
   }

@@ -87,7 +87,7 @@ export function sendConfirmation(
 const CALL_PATH = "/v1/cni";
 const CONFIRM_PATH = "/v1/cni/confirm";
 const START_HINT =
-  'start the broker ("systemctl start cocoon-net"), look at "systemctl status cocoon-net", and check "socket" under "ipam" in the network configuration.';
+  'start the broker ("systemctl enable --now cocoon-net"), look at "systemctl status cocoon-net", and check "socket" under "ipam" in the network configuration.';
 
 function unserved(details: string, restarting = false): Exchange & { kind: "unserved" } {
   return {

@@ -1,12 +1,8 @@
 // Task: keeps both conflists as they should be, from when the broker can serve what they promise.
 
-import {
-  type Conflist,
-  type GuestChecks,
-  containerChain,
-  containerConflist,
-  guestConflist,
-} from "#conflist/conflist.ts";
+import { type Conflist, type GuestChecks, guestConflist } from "#conflist/conflist.ts";
+import { withAdditions } from "#conflist/additions.ts";
+import { buildContainerNetwork } from "#conflist/container-network.ts";
 import {
   AGREEING_COMMAND,
   keptDefault,
@@ -14,9 +10,8 @@ import {
   listNetworks,
 } from "#conflist/default-network.ts";
 import { chooseGuestChecks } from "#conflist/guest-checks.ts";
-import { pluginFolders } from "#conflist/plugin-folders.ts";
-import { probeVersions } from "#conflist/probe.ts";
-import { conflistDiffers, writeConflist } from "#conflist/write.ts";
+import { containerConfFolder, pluginFolders } from "#conflist/plugin-folders.ts";
+import { conflistDiffers, readConflist, writeConflist } from "#conflist/write.ts";
 import type { Config } from "#config/load.ts";
 import { readPoolFile } from "#state/pool-file.ts";
 import type { Health } from "#broker/telemetry/health.ts";
@@ -30,7 +25,10 @@ const PERIOD = 10 * SECOND;
 
 export interface ConflistsOptions {
   readonly config: GuestChecks &
-    Pick<Config, "bridge" | "cniBinDir" | "cniConfDir" | "poolFile" | "socket" | "spoolPath">;
+    Pick<
+      Config,
+      "bridge" | "cniBinDir" | "cniConfDir" | "poolFile" | "socket" | "sources" | "spoolPath"
+    >;
   readonly health: Pick<Health, "warn" | "clear">;
   readonly mtu: BridgeMtu;
   readonly wrote: (fileName: string) => void;
@@ -49,36 +47,42 @@ export const withGuestChecks = async (config: Config): Promise<Config & GuestChe
 
 export function createConflists(options: ConflistsOptions): Keeper {
   const { config, health, mtu, wrote, trouble } = options;
-  let plugins: Awaited<ReturnType<typeof probeVersions>> | undefined;
   let mayBeDefault = false;
 
-  /**
-   * Rejects when a plugin of the chain is missing or the folder cannot be written. A runtime takes the first network that it
-   * finds for its default, and guests' gives containers no address.
-   */
-  async function write(): Promise<void> {
-    mayBeDefault ||= await isAgreed();
-    if (mayBeDefault) {
-      // They are asked once; doctor reports when their versions change.
-      plugins ??= await probeVersions(await pluginFolders(config.cniBinDir), containerChain);
-      const { bridge, socket, spoolPath: spool } = config;
-      await put(containerConflist({ bridge, mtu: mtu.value, plugins, socket, spool }));
-    }
-    await put(guestConflist(config.bridge, config));
+  /** Rejects when a plugin of the chain is missing or the folder cannot be written. */
+  async function writeForContainers(confFolder: string): Promise<void> {
+    mayBeDefault ||= await isAgreed(confFolder);
+    if (!mayBeDefault) return;
+    const { bridge, socket, spoolPath: spool } = config;
+    const { conflist, problem } = await buildContainerNetwork({
+      bridge,
+      mtu: mtu.value,
+      socket,
+      spool,
+      confFolder,
+      pluginFolders: await pluginFolders(config.cniBinDir),
+    });
+    await put(confFolder, conflist);
+    if (problem !== undefined) throw problem;
+  }
+
+  async function writeForGuests(folder: string): Promise<void> {
+    const generated = guestConflist(config.bridge, config);
+    await put(folder, withAdditions(generated, await readConflist(folder, generated)));
   }
 
   /** Read anew until it is so: the operator may agree while the broker runs. */
-  async function isAgreed(): Promise<boolean> {
+  async function isAgreed(folder: string): Promise<boolean> {
     const pool = await readPoolFile(config.poolFile);
-    const kept = keptDefault(await listNetworks(config.cniConfDir), pool?.makeDefault);
+    const kept = keptDefault(await listNetworks(folder), pool?.makeDefault);
     if (kept === undefined) health.clear(ABOUT);
     else health.warn(ABOUT, `${keptInWords(kept)}; agree with ${AGREEING_COMMAND}`);
     return kept === undefined;
   }
 
-  async function put(conflist: Conflist): Promise<void> {
-    if (!(await conflistDiffers(config.cniConfDir, conflist))) return;
-    await writeConflist(config.cniConfDir, conflist);
+  async function put(folder: string, conflist: Conflist): Promise<void> {
+    if (!(await conflistDiffers(folder, conflist))) return;
+    await writeConflist(folder, conflist);
     wrote(conflist.fileName);
   }
 
@@ -86,9 +90,15 @@ export function createConflists(options: ConflistsOptions): Keeper {
     name: "conflists",
     ...whileItLasts(trouble, "conflist"),
     async look() {
+      const folder = await containerConfFolder(config);
       // Before the reading: what changes during it is read again.
-      const followed = options.follow(new Set([config.cniConfDir]), () => keeper.touch());
-      await write();
+      const followed = options.follow(new Set([folder, config.cniConfDir]), () => keeper.touch());
+      try {
+        // First, because a runtime takes the first network it finds, and the VMs' network gives containers no address.
+        await writeForContainers(folder);
+      } finally {
+        await writeForGuests(config.cniConfDir);
+      }
       return followed && mayBeDefault ? undefined : PERIOD;
     },
   });

@@ -1,33 +1,43 @@
-// cocoon-net conflist: prints both conflists, and notes the operator's consent to a new default network.
+// cocoon-net conflist: prints or writes both conflists, and notes the operator's consent to a new default network.
 
 import { join } from "node:path";
 import { Command, Option } from "commander";
-import {
-  type Conflist,
-  containerChain,
-  containerConflist,
-  containerNetwork,
-  guestConflist,
-} from "#conflist/conflist.ts";
+import { type Conflist, containerNetwork, guestConflist } from "#conflist/conflist.ts";
+import { withAdditions } from "#conflist/additions.ts";
+import { buildContainerNetwork } from "#conflist/container-network.ts";
+import { type DefaultChange, defaultChange, listNetworks } from "#conflist/default-network.ts";
 import { chooseGuestChecks } from "#conflist/guest-checks.ts";
-import { pluginFolders } from "#conflist/plugin-folders.ts";
-import { probeVersions } from "#conflist/probe.ts";
+import { containerConfFolder, pluginFolders } from "#conflist/plugin-folders.ts";
+import { conflistDiffers, readConflist, writeConflist } from "#conflist/write.ts";
 import type { Config } from "#config/load.ts";
-import { BrokerError } from "#core/errors.ts";
+import { BrokerError, inWords } from "#core/errors.ts";
 import type { Context } from "#cli/context.ts";
 import { readPoolFile, writePoolFile } from "#state/pool-file.ts";
 import { outputOption, showAnswer } from "#cli/output.ts";
+import { defaultNetworkInWords } from "#cli/plan-text.ts";
 import { addSettings } from "#cli/setting-options.ts";
 import { rfc3339 } from "#cli/time-text.ts";
 
 /** Ethernet's, where the broker's own choice is not at hand. */
 const DEFAULT_MTU = 1500;
 
+interface Options {
+  readonly mtu: number;
+  readonly write?: true;
+  readonly dryRun?: true;
+}
+
+interface PlannedConflist extends Conflist {
+  readonly folder: string;
+  readonly path: string;
+  readonly differs: boolean;
+}
+
 export function conflistCommand(context: Context): Command {
   const command = new Command("conflist")
-    .description(
-      "print the CNI configurations that the broker writes; with --make-default agree that containers use ours",
-    )
+    .description("print the CNI configurations for containers and VMs, or write them")
+    .addOption(new Option("--write", "write the files now; a running broker writes them itself"))
+    .addOption(new Option("--dry-run", "with --write or --make-default: change nothing"))
     .addOption(
       new Option("--mtu <bytes>", "MTU of the containers' interfaces")
         .default(DEFAULT_MTU)
@@ -36,25 +46,48 @@ export function conflistCommand(context: Context): Command {
     .addOption(outputOption());
   addSettings(command, "conflist").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net conflist\n  cocoon-net conflist --mtu 1460 --output json\n  cocoon-net conflist --make-default",
+    "\nExamples:\n  cocoon-net conflist\n  cocoon-net conflist --mtu 1460 --output json\n  cocoon-net conflist --write --dry-run\n  cocoon-net conflist --make-default",
   );
   return command.action(async () => {
     const config = await context.config(command);
-    const { mtu }: { mtu: number } = command.opts();
-    if (config.makeDefault) await agree(context, config);
-    const conflists = await context.terminal.progress("asking the plugins for their versions", () =>
-      build(config, mtu),
+    const { mtu, write, dryRun }: Options = command.opts();
+    // --write also works on a node that has no pool.json to record the consent in.
+    const pool = write ? await readPoolFile(config.poolFile) : undefined;
+    if (config.makeDefault && !dryRun && (!write || pool !== undefined))
+      await agree(context, config);
+    const folder = await containerConfFolder(config);
+    const planned = await context.terminal.progress("asking the plugins for their versions", () =>
+      plan(context, config, folder, mtu),
     );
-    const planned = conflists.map((conflist) => ({
-      ...conflist,
-      path: join(config.cniConfDir, conflist.fileName),
+    const change = defaultChange(
+      await listNetworks(folder),
+      planned.filter((one) => one.folder === folder),
+    );
+    const data = planned.map(({ path, differs, text }) => ({
+      path,
+      differs,
+      content: JSON.parse(text) as unknown,
     }));
-    const data = planned.map(({ path, text }) => ({ path, content: JSON.parse(text) as unknown }));
     await showAnswer(context, command, data, () =>
-      planned.map(({ path, text }) => `# ${path}\n${text}`).join(""),
+      write
+        ? planned.map(({ path, differs }) => `${differs ? "write" : "keep"} ${path}\n`).join("") +
+          defaultNetworkInWords(change)
+        : planned.map(({ path, text }) => `# ${path}\n${text}`).join(""),
     );
+    if (!write || dryRun) return;
+    if (change.displaces && !config.makeDefault && pool?.makeDefault !== true)
+      throw needsConsent(change);
+    for (const conflist of planned)
+      if (conflist.differs) await writeConflist(conflist.folder, conflist);
   });
 }
+
+const needsConsent = ({ before, after }: DefaultChange): BrokerError =>
+  new BrokerError(
+    "invalid-config",
+    `nothing was written: the default network of containers would change from ${before?.network} to ${after?.network}`,
+    { hint: "agree with --make-default, or name another folder with --cni-conf-dir" },
+  );
 
 /** Notes in pool.json that our network may replace another default; the broker looks there until it is so. */
 async function agree({ terminal, now }: Context, config: Config): Promise<void> {
@@ -73,19 +106,35 @@ async function agree({ terminal, now }: Context, config: Config): Promise<void> 
   );
 }
 
-async function build(config: Config, mtu: number): Promise<readonly Conflist[]> {
-  const plugins = await probeVersions(await pluginFolders(config.cniBinDir), containerChain);
+async function plan(
+  { terminal }: Context,
+  config: Config,
+  confFolder: string,
+  mtu: number,
+): Promise<readonly PlannedConflist[]> {
+  const { bridge, socket, spoolPath: spool, cniConfDir } = config;
+  const { conflist, problem } = await buildContainerNetwork({
+    bridge,
+    mtu,
+    socket,
+    spool,
+    confFolder,
+    pluginFolders: await pluginFolders(config.cniBinDir),
+  });
+  if (problem !== undefined) terminal.err(`warning: ${inWords(problem)}\n`);
+  const guests = guestConflist(bridge, await chooseGuestChecks(config.cniConfDir, config));
   return [
-    containerConflist({
-      bridge: config.bridge,
-      mtu,
-      plugins,
-      socket: config.socket,
-      spool: config.spoolPath,
-    }),
-    guestConflist(config.bridge, await chooseGuestChecks(config.cniConfDir, config)),
+    await inFolder(confFolder, conflist),
+    await inFolder(cniConfDir, withAdditions(guests, await readConflist(cniConfDir, guests))),
   ];
 }
+
+const inFolder = async (folder: string, conflist: Conflist): Promise<PlannedConflist> => ({
+  ...conflist,
+  folder,
+  path: join(folder, conflist.fileName),
+  differs: await conflistDiffers(folder, conflist),
+});
 
 /** 68 is IPv4's least (RFC 791), 65,535 the most that a length field holds. */
 function mtuOf(text: string): number {

@@ -65,7 +65,6 @@ test("the containers' conflist is worded as specified", () => {
       },
       "capabilities": {
         "ips": true,
-        "ipRanges": true,
         "mac": true,
         "dns": true,
         "io.kubernetes.cri.pod-annotations": true

@@ -3,7 +3,7 @@
 import { mkdir, symlink, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
-import { findPlugin, pluginFolders } from "#conflist/plugin-folders.ts";
+import { containerConfFolder, findPlugin, pluginFolders } from "#conflist/plugin-folders.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 
 const DEBIAN = `version = 2
@@ -19,56 +19,89 @@ const USUAL = ["/opt/cni/bin", "/usr/lib/cni"];
 
 test.each<[string, Record<string, string>, readonly string[]]>([
   ["nothing is configured", {}, USUAL],
-  ["Debian's containerd", { "containerd/config.toml": DEBIAN }, ["/usr/lib/cni"]],
+  ["Debian's containerd", { "etc/containerd/config.toml": DEBIAN }, ["/usr/lib/cni"]],
   [
     "containerd of the first form",
-    { "containerd/config.toml": '[plugins.cri.cni]\nbin_dir = "/home/kubernetes/bin"' },
+    { "etc/containerd/config.toml": '[plugins.cri.cni]\nbin_dir = "/home/kubernetes/bin"' },
     ["/home/kubernetes/bin"],
   ],
   [
     "containerd 2, which has several and an empty older key",
     {
-      "containerd/config.toml":
+      "etc/containerd/config.toml":
         "version = 3\n[plugins.'io.containerd.cri.v1.runtime'.cni]\nbin_dir = ''\nbin_dirs = ['/srv/cni', '/opt/cni/bin']",
     },
     ["/srv/cni", "/opt/cni/bin"],
   ],
   [
     "a containerd that names another kind of plugin only",
-    { "containerd/config.toml": 'plugin_dir = "/srv/containerd"\ndisabled_plugins = ["cri"]' },
+    { "etc/containerd/config.toml": 'plugin_dir = "/srv/containerd"\ndisabled_plugins = ["cri"]' },
     USUAL,
   ],
   [
     "a later file wins",
     {
-      "containerd/config.toml": DEBIAN,
-      "containerd/conf.d/10-cni.toml": '[plugins.cri.cni]\nbin_dir = "/srv/cni"',
-      "containerd/conf.d/20-log.toml": '[debug]\nlevel = "info"',
+      "etc/containerd/config.toml": DEBIAN,
+      "etc/containerd/conf.d/10-cni.toml": '[plugins.cri.cni]\nbin_dir = "/srv/cni"',
+      "etc/containerd/conf.d/20-log.toml": '[debug]\nlevel = "info"',
     },
     ["/srv/cni"],
   ],
   [
     "CRI-O beside containerd, with the same folder in other letters",
     {
-      "containerd/config.toml": DEBIAN,
-      "crio/crio.conf": '[crio.network]\n# plugin_dirs = ["/none"]',
-      "crio/crio.conf.d/10-crio.conf":
+      "etc/containerd/config.toml": DEBIAN,
+      "etc/crio/crio.conf": '[crio.network]\n# plugin_dirs = ["/none"]',
+      "etc/crio/crio.conf.d/10-crio.conf":
         '[crio.network]\nplugin_dirs = [\n  "/opt/cni/bin/",\n  "/usr/lib/cni/",\n]',
     },
     ["/usr/lib/cni", "/opt/cni/bin"],
   ],
+  [
+    "imports: relative, absolute, by pattern and in a cycle",
+    {
+      "etc/containerd/config.toml": `imports = ["more.toml", "absent.toml"]\n${DEBIAN}`,
+      "etc/containerd/more.toml": 'imports = ["/srv/*.toml", "config.toml"]',
+      "srv/cni.toml": '[plugins.cri.cni]\nbin_dir = "/srv/cni"',
+    },
+    ["/srv/cni"],
+  ],
+  [
+    "RKE2 with its defaults, beside Debian's containerd",
+    {
+      "etc/containerd/config.toml": DEBIAN,
+      "var/lib/rancher/rke2/agent/etc/containerd/config.toml": "version = 2",
+    },
+    USUAL,
+  ],
 ])("%s", async (_, files, folders) => {
-  await using etc = await temporaryFolder();
-  await write(etc.path, files);
-  expect(await pluginFolders(undefined, etc.path)).toEqual(folders);
-  expect(await pluginFolders("/asked/for", etc.path)).toEqual(["/asked/for"]);
+  await using root = await temporaryFolder();
+  await write(root.path, files);
+  expect(await pluginFolders(undefined, root.path)).toEqual(folders);
+  expect(await pluginFolders("/asked/for", root.path)).toEqual(["/asked/for"]);
+});
+
+test("k3s has its own folders, and --cni-conf-dir overrides them", async () => {
+  await using root = await temporaryFolder();
+  const [bin, conf] = ["/var/lib/rancher/k3s/data/cni", "/var/lib/rancher/k3s/agent/etc/cni/net.d"];
+  await write(root.path, {
+    "etc/containerd/config.toml": DEBIAN,
+    "var/lib/rancher/k3s/agent/etc/containerd/config.toml": `[plugins.cri.cni]\nbin_dir = "${bin}"\nconf_dir = "${conf}"`,
+  });
+  expect(await pluginFolders(undefined, root.path)).toEqual([bin, "/usr/lib/cni"]);
+  const folder = (source: string) =>
+    containerConfFolder(
+      { cniConfDir: "/etc/cni/net.d", sources: { cniConfDir: source } },
+      root.path,
+    );
+  expect([await folder("default"), await folder("flag")]).toEqual([conf, "/etc/cni/net.d"]);
 });
 
 test("a configuration that cannot be read is named, with the way around it", async () => {
-  await using etc = await temporaryFolder();
-  await write(etc.path, { "containerd/config.toml": "[plugins" });
-  await expect(pluginFolders(undefined, etc.path)).rejects.toMatchObject({
-    message: expect.stringContaining(join(etc.path, "containerd/config.toml")),
+  await using root = await temporaryFolder();
+  await write(root.path, { "etc/containerd/config.toml": "[plugins" });
+  await expect(pluginFolders(undefined, root.path)).rejects.toMatchObject({
+    message: expect.stringContaining(join(root.path, "etc/containerd/config.toml")),
     hint: expect.stringContaining("--cni-bin-dir"),
   });
 });

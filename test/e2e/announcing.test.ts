@@ -1,18 +1,21 @@
 // When a container runtime is told of our networks: once the broker can serve them, and in an order that suits it.
 import { watch } from "node:fs";
-import { readdir, rename, writeFile } from "node:fs/promises";
+import { readdir, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { startBroker } from "#test/kit/broker-process.ts";
+import { NODE_IP } from "#test/kit/node.ts";
 import { namespaces } from "#test/kit/namespaces.ts";
-import { CONTAINER_CONFLIST, GUEST_CONFLIST, idleNode } from "#test/kit/serving-node.ts";
+import { CONTAINER_CONFLIST, GUEST_CONFLIST, idleNode, startNode } from "#test/kit/serving-node.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
-import { addPod, addressOf } from "./runtime.ts";
+import { addPod, addressOf, readNetwork } from "./runtime.ts";
 
 test("the first network that a runtime finds gives addresses at once (NODE-30)", async () => {
   await using net = await namespaces("pod");
   await using idle = await idleNode({ adopt: [] });
   const { node } = idle;
+  // adopt writes this file only into a folder that no runtime reads.
+  await rm(join(node.paths.conflists, GUEST_CONFLIST));
   expect(await readdir(node.paths.conflists)).toEqual([]);
   const found = Promise.withResolvers<string>();
   using folder = new DisposableStack();
@@ -58,7 +61,9 @@ test("a conflist that cannot be written is a warning until it can, and doctor do
   const { node } = idle;
   const plugin = join(node.paths.plugins, "bridge");
   await rename(plugin, `${plugin}.away`);
+  await rm(join(node.paths.conflists, GUEST_CONFLIST));
   await using _broker = await startBroker(node);
+  expect(await readdir(node.paths.conflists)).toEqual([GUEST_CONFLIST]);
   const warning = `conflist: bridge is not in ${node.paths.plugins}`;
   expect((await node.tryCocoonNet("status")).stdout).toContain(warning);
   const { stdout } = await node.tryCocoonNet("doctor");
@@ -68,4 +73,33 @@ test("a conflist that cannot be written is a warning until it can, and doctor do
   const isOver = async () => !(await node.tryCocoonNet("status")).stdout.includes(warning);
   await waitFor(isOver, { what: "the end of the warning" });
   expect(await readdir(node.paths.conflists)).toEqual([CONTAINER_CONFLIST, GUEST_CONFLIST]);
+});
+
+test("host ports work, a podCIDR does not replace the pool, and an added plugin survives a restart", async () => {
+  await using node = await startNode();
+  await using net = await namespaces("pod");
+  await node.broker.stop();
+  const network = await readNetwork(node);
+  network.plugins.push({ type: "tuning", sysctl: { "net.core.somaxconn": "501" } });
+  await writeFile(join(node.paths.conflists, CONTAINER_CONFLIST), JSON.stringify(network));
+  await node.broker.start();
+  const runtimeConfig = {
+    ipRanges: [[{ subnet: "10.244.1.0/24" }]],
+    portMappings: [{ hostPort: 8080, containerPort: 80, protocol: "tcp" }],
+  };
+  expect(addressOf(await addPod(node, { id: "web", namespace: net.pod, runtimeConfig }))).toMatch(
+    /^10\.94\.0\./,
+  );
+  await using _server = net.pod.spawn([
+    "busybox",
+    "nc",
+    "-ll",
+    "-p",
+    "80",
+    "-e",
+    "cat",
+    "/proc/sys/net/core/somaxconn",
+  ]);
+  const fetch = () => node.uplink.attempt(["bash", "-c", `cat < /dev/tcp/${NODE_IP}/8080`]);
+  await expect.poll(async () => (await fetch()).stdout).toBe("501\n");
 });

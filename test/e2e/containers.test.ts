@@ -74,7 +74,7 @@ test("the conflist offers what a bridge plugin that knows only CNI 1.0.0 answers
   expect(await readNetwork(node)).toMatchObject({
     cniVersion: "1.0.0",
     cniVersions: expect.not.arrayContaining(["1.1.0"]),
-    plugins: [{ type: "bridge", mtu: MTU, ipam: { type: "cocoon-ipam" } }],
+    plugins: [{ type: "bridge", mtu: MTU, ipam: { type: "cocoon-ipam" } }, { type: "portmap" }],
   });
 });
 

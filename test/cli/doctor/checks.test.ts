@@ -91,7 +91,7 @@ test.each<[string, Partial<MachineFacts>, string, string]>([
     "default network",
     { networks: [{ fileName: "30-cocoon-dhcp.conflist", network: "cocoon-dhcp" }] },
     "warning",
-    "nobody agreed to another",
+    "needs your consent",
   ],
   ["container runtime", { runtimes: [] }, "warning", "neither"],
   ["state folder", { state: { writable: false, freeBytes: 1e9 } }, "problem", "cannot be written"],
