@@ -103,15 +103,16 @@ export const settings = {
   }),
   cniConfDir: setting("text", "cni-conf-dir", z._default(path, "/etc/cni/net.d"), {
     placeholder: "path",
-    meaning: "Folder that the conflists are written to.",
+    meaning:
+      "Folder that the conflists are written to. If unset, the containers' conflist goes to the folder that the runtime reads.",
     usedBy: [...setUp, "daemon", "teardown", "conflist", "doctor", "install"],
   }),
   cniBinDir: setting("text", "cni-bin-dir", z.optional(path), {
     placeholder: "path",
     fallback:
-      "what the configuration of containerd or CRI-O names, else /opt/cni/bin and /usr/lib/cni",
+      "what the configuration of k3s, RKE2, containerd or CRI-O names, else /opt/cni/bin and /usr/lib/cni",
     meaning: "Folder of the CNI plugins.",
-    usedBy: ["daemon", "conflist", "doctor", "install"],
+    usedBy: [...provisioning, "daemon", "conflist", "doctor", "install"],
   }),
   dropCidr: setting("list", "drop-cidr", z._default(listOf(cidr), []), {
     placeholder: "cidr",

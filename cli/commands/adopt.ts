@@ -18,7 +18,7 @@ import { LOSING, YES, requireConsent } from "#cli/consent.ts";
 import type { Context } from "#cli/context.ts";
 import { differencesInWords } from "#cli/cloud-text.ts";
 import { EXIT_PROBLEMS } from "#cli/exit-codes.ts";
-import { planNetworks } from "#cli/node-networks.ts";
+import { planNetworks, writeGuestNetwork } from "#cli/node-networks.ts";
 import { rfc3339 } from "#cli/time-text.ts";
 import { planInCluster, writePool } from "#cli/new-pool.ts";
 import { outputOption, showAnswer } from "#cli/output.ts";
@@ -99,6 +99,7 @@ export function adoptCommand(context: Context): Command {
     await requireConsent(context, { yes: yes === true, because, question: LOSING });
     if (steps.some(({ action }) => action === "write"))
       await writePool(context, config, { pool: plan.pool, existing });
+    context.terminal.err(await writeGuestNetwork(config));
     context.terminal.err(
       `done: ${config.poolFile} ${steps.some(({ action }) => action === "write") ? "is written" : "is as it was"}\n`,
     );

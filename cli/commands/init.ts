@@ -15,7 +15,7 @@ import { LOSING, YES, requireConsent } from "#cli/consent.ts";
 import type { Context } from "#cli/context.ts";
 import { EXIT_DEGRADED } from "#cli/exit-codes.ts";
 import { leaveInCluster, planInCluster } from "#cli/new-pool.ts";
-import { type NodeNetworks, planNetworks } from "#cli/node-networks.ts";
+import { type NodeNetworks, planNetworks, writeGuestNetwork } from "#cli/node-networks.ts";
 import { isForPrograms, outputOption, showAnswer } from "#cli/output.ts";
 import { reportTo } from "#cli/progress-text.ts";
 import { NEXT_AFTER_POOL, planInWords } from "#cli/plan-text.ts";
@@ -68,7 +68,9 @@ export function initCommand(context: Context): Command {
       const all = { dryRun, ...shown, ...result };
       await showAnswer(context, command, all, () => "");
     }
-    if (result !== undefined) tell(context, result);
+    if (result === undefined) return;
+    context.terminal.err(await writeGuestNetwork(config));
+    tell(context, result);
   });
 }
 

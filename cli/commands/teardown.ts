@@ -4,6 +4,7 @@ import { access, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { Command, Option } from "commander";
 import { containerNetwork, guestNetwork } from "#conflist/conflist.ts";
+import { containerConfFolder } from "#conflist/plugin-folders.ts";
 import { removeConflist } from "#conflist/write.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import { type Step, planFileRemoval } from "#provision/plan.ts";
@@ -196,8 +197,11 @@ async function fileSteps(config: Config, paths: readonly string[]): Promise<read
 
 type Network = typeof containerNetwork;
 
-async function conflistStep({ cniConfDir }: Config, { fileName, network }: Network): Promise<Step> {
-  const path = join(cniConfDir, fileName);
+const folderOf = async (config: Config, network: string): Promise<string> =>
+  network === containerNetwork.network ? containerConfFolder(config) : config.cniConfDir;
+
+async function conflistStep(config: Config, { fileName, network }: Network): Promise<Step> {
+  const path = join(await folderOf(config, network), fileName);
   const detail = `network ${network}, unless it is somebody else's`;
   return planFileRemoval(path, await isThere(path), detail);
 }
@@ -207,13 +211,14 @@ async function removeConflists(
   config: Config,
   conflists: readonly Network[],
 ): Promise<void> {
-  for (const conflist of conflists) {
-    const outcome = await removeConflist(config.cniConfDir, conflist);
-    if (outcome === "foreign")
-      terminal.err(
-        `kept ${join(config.cniConfDir, conflist.fileName)}: it describes another network than ${conflist.network}\n`,
-      );
-  }
+  for (const conflist of conflists)
+    for (const folder of new Set([await folderOf(config, conflist.network), config.cniConfDir])) {
+      const outcome = await removeConflist(folder, conflist);
+      if (outcome === "foreign")
+        terminal.err(
+          `kept ${join(folder, conflist.fileName)}: it describes another network than ${conflist.network}\n`,
+        );
+    }
 }
 
 /** Kept out of sight by permissions counts as there: the removal will say why it fails. */

@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { readHostAddresses } from "#provision/host-addresses.ts";
 import { containerChain } from "#conflist/conflist.ts";
 import { type NetworkFile, listNetworks } from "#conflist/default-network.ts";
-import { findPlugin, pluginFolders } from "#conflist/plugin-folders.ts";
+import { containerConfFolder, findPlugin, pluginFolders } from "#conflist/plugin-folders.ts";
 import { probePlugin } from "#conflist/probe.ts";
 import { type BrokerError, toBrokerError } from "#core/errors.ts";
 import { linkNames } from "#provision/local-facts.ts";
@@ -85,7 +85,7 @@ export async function gatherFacts(
 ): Promise<MachineFacts> {
   const [plugins, networks, state, readiness, brokerFacts, pool, listeners] = await Promise.all([
     Promise.all(containerChain.map((plugin) => probe(plugin, config.cniBinDir))),
-    listNetworks(config.cniConfDir),
+    containerConfFolder(config).then(listNetworks),
     stateFolderOf(config.stateDir),
     readinessOf(client, config.socket),
     factsOfBroker(client),

@@ -202,13 +202,13 @@ describe("the command", () => {
     expect([existsSync(place.state), existsSync(place.conf)]).toEqual([false, false]);
   });
 
-  test("writes the pool, and nothing the second time; the conflists are the broker's", async () => {
+  test("writes the pool, and nothing the second time; the VMs' conflist too", async () => {
     using place = node();
     const first = await runCommand([...subnet, ...place.args]);
     const planned = ["29-cocoon-net.conflist", "30-cocoon-dhcp.conflist"];
     const paths = planned.map((name) => join(place.conf, name)).join(" ");
     expect(first).toMatchObject({ code: 0, out: expect.stringContaining(`serves: ${paths}`) });
-    expect(existsSync(place.conf)).toBe(false);
+    expect(planned.map((name) => existsSync(join(place.conf, name)))).toEqual([false, true]);
     const path = join(place.state, "pool.json");
     expect(JSON.parse(readFileSync(path, "utf8"))).toMatchObject({
       platform: "local",
@@ -241,7 +241,7 @@ describe("the command", () => {
       const named = "   dnsServers: 9.9.9.9 → 1.1.1.1";
       // The machine's own default route may be another card than the one of the plan.
       expect(out.match(/^ {3}(?!primaryNIC).*→.*$/gm)).toEqual([named]);
-      expect(err).toMatch(/^done: .*pool\.json is written\nnext: /);
+      expect(err).toMatch(/^wrote .*conflist\ndone: .*pool\.json is written\nnext: /);
       const { ips, dropCIDRs, nodeName } = place.before;
       expect(await place.read()).toMatchObject({ ips, dropCIDRs, nodeName });
     });
