@@ -53,12 +53,13 @@ export function createGuests({ leasing, pool, closed, emit }: GuestsOptions) {
   const declines = new Map<Mac, number[]>();
   const bindings = new Map<string, PendingBinding>();
   return {
-    offer(request: OfferRequest): OfferAnswer {
+    /** `isFinal`: the guest goes without an address if the pool is full, which is an event. */
+    offer(request: OfferRequest, isFinal = true): OfferAnswer {
       const { mac, requested } = request;
       if (closed(mac) !== undefined && addressOfGuest(ledger, pool, mac) === undefined)
         return { kind: "closed" };
       const outcome = offerAddress(ledger, pool, mac, requested, leasing.moment().now, request);
-      if (outcome.kind === "exhausted")
+      if (outcome.kind === "exhausted" && isFinal)
         emit({ event: "pool.exhausted", pool: pool.name, mac, ...nameOfRequest(request) });
       else if (outcome.kind === "offer" && outcome.shortened)
         emit({ event: "cooling.shortened", ip: outcome.ip, pool: pool.name });

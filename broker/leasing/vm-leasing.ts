@@ -3,7 +3,6 @@
 import type { Mac } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
 import type { AttachRequest } from "#core/decide/attach.ts";
-import { preferred, reservedAddress } from "#core/decide/guest-address.ts";
 import { type BindRequest, addressOfGuest } from "#core/decide/guest.ts";
 import { reservationFor } from "#core/decide/reserve.ts";
 import {
@@ -136,27 +135,22 @@ export function createVmLeasing({ leasing, pool, closed, guests }: VmLeasingOpti
     ledger.foundWithMac(mac).length > 0 ||
     reservationFor(ledger, { owner: { kind: "guest", mac }, mac }) !== undefined;
 
-  /** Ends a lease whose address the guest needs. Undefined when it needs none. */
-  function makeRoom({ mac, cocoon, additional }: OfferRequest): Promise<boolean> | undefined {
-    if (closed(mac) !== undefined) return undefined;
-    const freeing = reuse.freeReserved({ owner: { kind: "guest", mac }, mac, cocoon });
-    if (freeing !== undefined || additional === true) return freeing;
-    ledger.offers.lapse(leasing.moment().now);
-    if (reuse.candidate(pool) === undefined) return undefined;
-    const own =
-      addressOfGuest(ledger, pool, mac) ??
-      reservedAddress(ledger, pool, mac, cocoon) ??
-      preferred(ledger, pool, mac, undefined);
-    return own === undefined ? reuse.reuseOne(pool) : undefined;
-  }
-
-  /** Another request may take the freed address first. Each round ends a lease, so the rounds are finite. */
   function offer(request: OfferRequest): OfferAnswer | Promise<OfferAnswer> {
-    const { mac } = request;
-    const room = makingRoom.get(mac) ?? makeRoom(request)?.finally(() => makingRoom.delete(mac));
-    if (room === undefined) return guests.offer(request);
+    const { mac, cocoon, additional } = request;
+    if (closed(mac) !== undefined) return guests.offer(request);
+    let room =
+      makingRoom.get(mac) ?? reuse.freeReserved({ owner: { kind: "guest", mac }, mac, cocoon });
+    if (room === undefined) {
+      const answer = guests.offer(request, false);
+      if (answer.kind !== "exhausted") return answer;
+      if (additional === true || reuse.candidate(pool) === undefined) return guests.offer(request);
+      room = reuse.reuseOne(pool);
+    }
     makingRoom.set(mac, room);
-    return room.then((freed) => (freed ? offer(request) : guests.offer(request)));
+    // Another request may take the freed address first. Each round ends a lease, so the rounds are finite.
+    return room
+      .finally(() => makingRoom.delete(mac))
+      .then((freed) => (freed ? offer(request) : guests.offer(request)));
   }
 
   return {

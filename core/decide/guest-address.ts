@@ -36,15 +36,17 @@ export function preferred(
   mac: Mac,
   requested: Ip | undefined,
 ): Ip | undefined {
-  const known = [
-    ledger.offers.of(mac),
-    ...ledger.foundWithMac(mac),
-    ...ledger.cooledByGuest(mac),
-    ledger.affinity(mac),
-  ];
-  return [...known.map((record) => record?.ip), requested].find(
-    (ip) =>
-      ip !== undefined && ipFamily(ip) === 4 && obstacleTo(ledger, pool, mac, ip) === undefined,
+  const usable = (ip: Ip | undefined): Ip | undefined =>
+    ip !== undefined && ipFamily(ip) === 4 && obstacleTo(ledger, pool, mac, ip) === undefined
+      ? ip
+      : undefined;
+  const isUsable = ({ ip }: Lease): boolean => usable(ip) !== undefined;
+  return (
+    usable(ledger.offers.of(mac)?.ip) ??
+    ledger.foundWithMac(mac).find(isUsable)?.ip ??
+    ledger.cooledByGuest(mac).find(isUsable)?.ip ??
+    usable(ledger.affinity(mac)?.ip) ??
+    usable(requested)
   );
 }
 

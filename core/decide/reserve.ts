@@ -31,6 +31,7 @@ export function reservationFor(
   { owner, mac, cocoon }: Applicant,
 ): Reservation | undefined {
   const { reservations } = ledger;
+  if (reservations.size === 0) return undefined;
   const byMac = mac === undefined ? undefined : reservations.of({ kind: "mac", name: mac });
   if (byMac !== undefined) return byMac;
   const label = mac === undefined ? undefined : ledger.heldByGuest(mac)[0]?.guest?.vmID;

@@ -3,6 +3,8 @@
 import type { Ip } from "#core/address/address.ts";
 import type { Lease } from "./lease.ts";
 
+const NONE: readonly never[] = [];
+
 /** Each group in the order of arrival. Most groups have one member, which stands for itself: that saves a table for each. */
 export class LeaseGroups<Key, One extends Lease = Lease> {
   readonly #groups = new Map<Key, One | Map<Ip, One>>();
@@ -39,7 +41,7 @@ export class LeaseGroups<Key, One extends Lease = Lease> {
 
   of(key: Key): readonly One[] {
     const group = this.#groups.get(key);
-    if (group === undefined) return [];
+    if (group === undefined) return NONE;
     return group instanceof Map ? [...group.values()] : [group];
   }
 

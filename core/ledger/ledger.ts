@@ -38,7 +38,9 @@ export class Ledger {
   /** The one space of all the node's pools. */
   readonly #space = new Space();
   readonly #expiry = new Expiry();
-  readonly offers = new Offers((ip) => this.#settle(ip));
+  readonly offers = new Offers((ip) => {
+    if (this.#leases.get(ip) === undefined) this.#settle(ip);
+  });
   readonly reservations: Omit<Reservations, "add" | "remove"> = this.#notes.reservations;
   #sequence = 0;
 
@@ -220,7 +222,8 @@ export class Ledger {
   #remember(key: RecordKey, record: LedgerRecord): void {
     if (record.kind === "lease") {
       this.#rememberLease(record.lease);
-      this.#space.take(singlePrefix(record.lease.ip));
+      if (this.offer(record.lease.ip) === undefined)
+        this.#space.take(singlePrefix(record.lease.ip));
       return;
     }
     this.#notes.add(key, record);

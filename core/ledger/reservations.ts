@@ -25,6 +25,10 @@ export class Reservations {
   readonly #byHolder = { mac: new Map<string, Reservation>(), vm: new Map<string, Reservation>() };
   readonly #byLastUser = new Map<string, Reservation>();
 
+  get size(): number {
+    return this.#byIp.size;
+  }
+
   all(): IterableIterator<Reservation> {
     return this.#byIp.values();
   }
