@@ -1,4 +1,4 @@
-// docs/go-version.md step by step: its own commands change a machine that the Go version serves to this one, back, and again.
+// docs/from-go.md step by step: its own commands change a machine that the Go version serves to this one, back, and again.
 
 import { chmod, readFile, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
@@ -101,7 +101,7 @@ test("forward again: the address is its new guest's", async () => {
 
 /** Runs every command of a section, in its order. */
 async function follow(section: string): Promise<void> {
-  const commands = (await commandsBySection("go-version.md")).get(section) ?? [];
+  const commands = (await commandsBySection("from-go.md")).get(section) ?? [];
   expect(commands.length).toBeGreaterThan(0);
   for (const command of commands) await step(command);
 }
