@@ -56,7 +56,7 @@ describe("D", () => {
     for (let guest = 1; guest <= 5; guest++) await engine.ask(bind(guest, `10.9.0.${guest + 1}`));
     expect(brief(await engine.ask({ mac: client(6) }))).toBe("silence");
     expect(engine.counters.dropped.get("exhausted")).toBe(1);
-    expect(engine.events).toContainEqual({ event: "pool.exhausted", pool: "node" });
+    expect(engine.events).toContainEqual({ event: "pool.exhausted", pool: "node", mac: client(6) });
     expect([...engine.ledger.leases()].filter(({ state }) => state === "leased")).toHaveLength(5);
   });
 
