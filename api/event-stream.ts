@@ -31,9 +31,13 @@ export function createEventStreams(source: EventSource): EventStreams {
   return {
     open(response, replay) {
       if (readers.size >= MAX_EVENT_READERS) {
-        throw new BrokerError("overloaded", `${MAX_EVENT_READERS} clients already read events`, {
-          hint: "end one of them and try again",
-        });
+        throw new BrokerError(
+          "overloaded",
+          `the limit of ${MAX_EVENT_READERS} event readers is reached`,
+          {
+            hint: "end one of them and try again",
+          },
+        );
       }
       const end = serve(response, replay, source, () => readers.delete(end));
       readers.add(end);

@@ -9,14 +9,15 @@ import { openCentralStore } from "#cluster/open-store.ts";
 import { type Config, colourUnwanted, loadConfig } from "#config/load.ts";
 import { BrokerError, hasCode, inWords } from "#core/errors.ts";
 import { SECOND } from "#core/time.ts";
+import { EXIT_FAILED } from "./exit-codes.ts";
 import { type Terminal, createTerminal } from "./terminal.ts";
 import { trustCertificatesOf } from "./trusted-certificates.ts";
 
 export interface Context {
   readonly terminal: Terminal;
   readonly now: () => number;
-  /** The settings from the command's flags, the environment and the config file. */
-  config(command: Command): Promise<Config>;
+  /** The settings from the command's flags, the environment and the config file. An unknown key throws unless there is a callback. */
+  config(command: Command, onUnknownKey?: (error: BrokerError) => void): Promise<Config>;
   client(config: Config): ApiClient;
   /** The central store that `--store` names; throws `invalid-config` when it names none. */
   store(config: Config): Promise<CentralStore>;
@@ -26,14 +27,21 @@ export interface Context {
   exit(code: number): void;
 }
 
+/** For commands that only read: a misspelt key must not hide the node during an incident. */
+export const lenientConfig = (context: Context, command: Command): Promise<Config> =>
+  context.config(command, (error) => context.terminal.err(`warning: ${inWords(error)}\n`));
+
 /** The context of this process. */
 export function processContext(): Context {
   const terminal = createTerminal(process.stdout, process.stderr, colourUnwanted(), process.stdin);
   return {
     terminal,
     now: () => Date.now(),
-    async config(command) {
-      const config = await loadConfig({ flags: command.opts() });
+    async config(command, onUnknownKey) {
+      const config = await loadConfig({
+        flags: command.opts(),
+        ...(onUnknownKey && { onProblem: onUnknownKey }),
+      });
       if (config.caFile !== undefined) trustCertificatesOf(config.caFile);
       return config;
     },
@@ -68,7 +76,14 @@ function interruption(): () => AbortSignal {
   for (const stream of [process.stdout, process.stderr])
     stream.on("error", (error) => {
       // A pipe that nobody reads, a terminal that was closed: no fault, but what is under way ends in order.
-      if (!hasCode(error, "EPIPE") && !hasCode(error, "EIO")) throw error;
+      if (!hasCode(error, "EPIPE") && !hasCode(error, "EIO")) {
+        if (stream === process.stdout)
+          process.stderr.write(
+            `cocoon-net: the output could not be written: ${error.message}\nnext: free some space, or redirect the output elsewhere\n`,
+          );
+        // The command may still set a code of its own.
+        process.once("exit", () => (process.exitCode = EXIT_FAILED));
+      }
       if (controller === undefined) process.exit();
       stop(controller, "the end of its output");
     });

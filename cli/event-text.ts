@@ -1,6 +1,7 @@
 // An event as one line of text, whatever fields it carries.
 
 import type { RecordedEvent } from "#api/contract.ts";
+import { escapeControls } from "#core/printable.ts";
 
 /** For example `lease.bound 10.88.100.7 owner="container web-1 eth0 (cocoon-net)" pool=node`. */
 export function describeEvent({
@@ -16,5 +17,5 @@ export function describeEvent({
     ([name, value]) =>
       `${name}=${typeof value === "string" && /^[\w.:/-]+$/.test(value) ? value : JSON.stringify(value)}`,
   );
-  return [event, ...(typeof ip === "string" ? [ip] : []), ...parts].join(" ");
+  return escapeControls([event, ...(typeof ip === "string" ? [ip] : []), ...parts].join(" "));
 }

@@ -7,7 +7,7 @@ const formats = ["table", "wide", "json", "yaml"] as const;
 type Format = (typeof formats)[number];
 
 export const outputOption = (): Option =>
-  new Option("-o, --output <format>", "how the answer is shown").choices(formats).default("table");
+  new Option("-o, --output <format>", "output format").choices(formats).default("table");
 
 /** Whether `--output` asks for what programs read; if not, for what people read. */
 export const isForPrograms = (command: Command): boolean =>

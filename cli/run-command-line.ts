@@ -2,8 +2,9 @@
 
 import { Command, CommanderError } from "commander";
 import { daemonCommand } from "#cli/commands/daemon.ts";
-import { toBrokerError } from "#core/errors.ts";
+import { BrokerError } from "#core/errors.ts";
 import type { Context } from "./context.ts";
+import { errorForUser, errorText, wantsData } from "./error-text.ts";
 import { EXIT_OK, EXIT_USAGE, exitCodeOf } from "./exit-codes.ts";
 import { everyCommand, fullName } from "./named-command.ts";
 import { withoutSwitchValues } from "./switch-values.ts";
@@ -11,19 +12,18 @@ import type { Terminal } from "./terminal.ts";
 
 /** Runs one command line; every outcome becomes an exit code, every error says the next step. */
 export async function runCommandLine(argv: readonly string[], context: Context): Promise<void> {
+  const asData = wantsData(argv);
   try {
     const program = await programFor(argv[2], context);
-    connect(program, context.terminal);
+    connect(program, context.terminal, asData);
     await program.parseAsync(withoutSwitchValues(program, argv));
   } catch (thrown) {
     if (thrown instanceof CommanderError) {
       context.exit(thrown.exitCode === 0 ? EXIT_OK : EXIT_USAGE);
       return;
     }
-    const error = toBrokerError(thrown);
-    context.terminal.err(`cocoon-net: ${error.message}\n`);
-    if (error.details !== "") context.terminal.err(`  ${error.details}\n`);
-    if (error.hint !== "") context.terminal.err(`next: ${error.hint}\n`);
+    const error = errorForUser(thrown);
+    context.terminal.err(errorText(error, asData));
     context.exit(exitCodeOf[error.code]);
   }
 }
@@ -36,7 +36,7 @@ async function programFor(name: string | undefined, context: Context): Promise<C
 }
 
 /** It and all its commands write to the terminal, and leave the exit code to {@link runCommandLine}. */
-function connect(program: Command, terminal: Terminal): void {
+function connect(program: Command, terminal: Terminal, asData: boolean): void {
   for (const command of everyCommand(program)) {
     command
       .exitOverride()
@@ -45,7 +45,16 @@ function connect(program: Command, terminal: Terminal): void {
         writeOut: (text) => terminal.out(text),
         writeErr: (text) => terminal.err(text),
         outputError: (text, write) =>
-          write(`${text.trimEnd()}\nnext: ${fullName(command)} --help\n`),
+          write(
+            asData
+              ? errorText(
+                  new BrokerError("invalid-request", text.replace(/^error: /, "").trim(), {
+                    hint: `${fullName(command)} --help`,
+                  }),
+                  true,
+                )
+              : `${text.trimEnd()}\nnext: ${fullName(command)} --help\n`,
+          ),
       });
   }
 }

@@ -2,17 +2,25 @@
 
 import { createInterface } from "node:readline";
 import { styleText } from "node:util";
+import { escapeControls } from "#core/printable.ts";
 
 export interface Terminal {
   /** The command's answer. */
   out(text: string): void;
   /** Notes, progress and errors. */
   err(text: string): void;
+  /** Undefined when the answer goes to a pipe or file. */
+  readonly screen?: Screen | undefined;
   colour(tone: Tone, text: string): string;
   /** What a person answers, empty when they end the input; undefined where no person is. */
   ask(question: string): Promise<string | undefined>;
   /** Runs work; after a second it says on a terminal what is being waited for. */
   progress<Result>(what: string, work: () => Promise<Result>): Promise<Result>;
+}
+export interface Screen {
+  columns(): number;
+  rows(): number;
+  clear(): void;
 }
 export type Tone = "green" | "yellow" | "red" | "bold";
 
@@ -21,7 +29,24 @@ const PATIENCE_MS = 1_000;
 
 export interface Stream {
   readonly isTTY?: boolean;
+  readonly columns?: number;
+  readonly rows?: number;
   write(text: string): unknown;
+}
+
+/** Line breaks, tabs and the codes of our own tones. */
+const HARMLESS = new RegExp(`([\\n\\t]|${String.fromCodePoint(27)}\\[(?:1|22|3[1239])m)`);
+
+/** A terminal gets no other control characters, whichever command quotes a name. */
+function write(stream: Stream, text: string): void {
+  if (stream.isTTY !== true) stream.write(text);
+  else
+    stream.write(
+      text
+        .split(HARMLESS)
+        .map((part, index) => (index % 2 === 0 ? escapeControls(part) : part))
+        .join(""),
+    );
 }
 
 export function createTerminal(
@@ -32,12 +57,20 @@ export function createTerminal(
 ): Terminal {
   const coloured = stdout.isTTY === true && !colourUnwanted;
   return {
-    out: (text) => void stdout.write(text),
-    err: (text) => void stderr.write(text),
+    out: (text) => write(stdout, text),
+    err: (text) => write(stderr, text),
+    screen:
+      stdout.isTTY === true
+        ? {
+            columns: () => stdout.columns || 80,
+            rows: () => stdout.rows || 24,
+            clear: () => void stdout.write("\u001b[H\u001b[J"),
+          }
+        : undefined,
     colour: (tone, text) => (coloured ? styleText(tone, text, { validateStream: false }) : text),
     async ask(question) {
       if (stdin?.isTTY !== true || stderr.isTTY !== true) return undefined;
-      stderr.write(question);
+      write(stderr, question);
       const lines = createInterface({ input: stdin });
       try {
         return await new Promise<string>((resolve) => {
@@ -48,6 +81,7 @@ export function createTerminal(
       }
     },
     async progress(what, work) {
+      if (stderr.isTTY !== true) return work();
       const began = Date.now();
       const tell = () => stderr.write(`${what}, ${Math.round((Date.now() - began) / 1_000)} s\n`);
       const timer = setInterval(tell, PATIENCE_MS);

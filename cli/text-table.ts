@@ -1,5 +1,7 @@
 // Tables of plain text: columns as wide as their longest cell, two spaces between them.
 
+import { CONTROLS } from "#core/printable.ts";
+
 /** Cells are shown on one line; the last column is not padded. No rows: the header alone. */
 export function formatTable(
   header: readonly string[],
@@ -11,7 +13,7 @@ export function formatTable(
 
 export const columnWidths = (rows: readonly (readonly string[])[]): readonly number[] =>
   (rows[0] ?? []).map((_, column) =>
-    Math.max(...rows.map((cells) => oneLine(cells[column] ?? "").length)),
+    rows.reduce((most, cells) => Math.max(most, oneLine(cells[column] ?? "").length), 0),
   );
 
 /** A line of a table whose widths are known: of one that goes on, for example. */
@@ -23,12 +25,14 @@ export const formatRow = (cells: readonly string[], widths: readonly number[]): 
 
 /** Names beside values, one pair a line. */
 export function formatPairs(pairs: readonly (readonly [name: string, value: string])[]): string {
-  const width = Math.max(...pairs.map(([name]) => name.length));
+  const [width = 0] = columnWidths(pairs);
   return pairs
     .map(([name, value]) => `${name.padEnd(width)}  ${oneLine(value)}`.trimEnd())
     .join("\n")
     .concat("\n");
 }
 
-/** Whatever a guest called itself must not move the cursor. */
-export const oneLine = (text: string): string => text.replaceAll(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, " ");
+const CONTROL_RUNS = new RegExp(`${CONTROLS.source}+`, "gu");
+
+/** Whatever a guest called itself must not move the cursor. Colours go too: add them to finished lines. */
+export const oneLine = (text: string): string => text.replaceAll(CONTROL_RUNS, " ");

@@ -19,6 +19,12 @@ export function relative(time: Millis, now: Millis): string {
 /** RFC 3339 in UTC. */
 export const rfc3339 = (time: Millis): string => new Date(time).toISOString();
 
+/** In the machine's time zone, in a form that `--at` accepts: `2026-01-31 03:00:00`. */
+export const localTime = (time: Millis): string =>
+  rfc3339(time - new Date(time).getTimezoneOffset() * MINUTE)
+    .slice(0, 19)
+    .replace("T", " ");
+
 function duration(length: Millis): string | undefined {
   const unit = units.find(([size]) => length >= size);
   return unit === undefined ? undefined : `${Math.floor(length / unit[0])} ${unit[1]}`;

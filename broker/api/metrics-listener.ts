@@ -1,12 +1,16 @@
 // Prometheus metrics over TCP: GET /metrics and two health routes. The port is open to the network, so no answer holds a name or a reason.
 
-import { createServer } from "node:http";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import { sendJson, sendText } from "./exchange.ts";
+import { type Limits, createLimitedServer } from "./limits.ts";
 
-const MAX_CONNECTIONS = 32;
-const HEADER_LIMIT_MS = 5_000;
-const MAX_HEADER_BYTES = 8 * 1024;
+const LIMITS: Limits = {
+  connections: 32,
+  headerBytes: 8 * 1024,
+  headerTime: 5_000,
+  requestTime: 5_000,
+  idleTime: 5_000,
+};
 
 export interface MetricsListener extends AsyncDisposable {
   /** The port in use, of interest when 0 was asked for. */
@@ -21,14 +25,7 @@ export async function startMetricsListener(options: {
   readonly isReady: () => boolean;
   readonly onError: (error: BrokerError) => void;
 }): Promise<MetricsListener> {
-  const server = createServer({
-    maxHeaderSize: MAX_HEADER_BYTES,
-    headersTimeout: HEADER_LIMIT_MS,
-    requestTimeout: HEADER_LIMIT_MS,
-  });
-  server.maxConnections = MAX_CONNECTIONS;
-  server.on("request", (request, response) => {
-    response.on("error", () => response.destroy());
+  const server = createLimitedServer(LIMITS, (request, response) => {
     const path = (request.url ?? "").split("?")[0];
     const isRead = request.method === "GET" || request.method === "HEAD";
     if (isRead && (path === "/healthz" || path === "/readyz")) {

@@ -1,10 +1,13 @@
 // The routes for the history and for enlarging the pool: their handlers, and the checks of their input.
 
+import * as z from "zod/mini";
+import { type BlockAnswer, type BlockRequest, blockRequest } from "#api/blocks.ts";
 import { type HistoryAnswer, type HistoryQuery, MAX_HISTORY_ENTRIES } from "#api/history.ts";
 import { BrokerError } from "#core/errors.ts";
 
 export interface OperatorHandlers {
   history(query: HistoryQuery): Promise<HistoryAnswer>;
+  addBlock(request: BlockRequest): Promise<BlockAnswer>;
 }
 
 export function historyQueryOf(query: URLSearchParams): HistoryQuery {
@@ -30,4 +33,12 @@ export function historyQueryOf(query: URLSearchParams): HistoryQuery {
     limit: number("limit", 1, MAX_HISTORY_ENTRIES),
     only,
   };
+}
+
+export function blockRequestOf(body: unknown): BlockRequest {
+  const parsed = z.safeParse(blockRequest, body);
+  if (parsed.success) return parsed.data;
+  throw new BrokerError("invalid-request", "the body does not describe a block", {
+    hint: 'send {"subnet": "10.88.101.0/24"}',
+  });
 }

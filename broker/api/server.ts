@@ -1,6 +1,6 @@
 // The broker's API: HTTP/1.1 on a Unix socket that only root may open.
 
-import { type IncomingMessage, type Server, type ServerResponse, createServer } from "node:http";
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import * as z from "zod/mini";
 import { type Ip, parseIp } from "#core/address/address.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
@@ -16,18 +16,19 @@ import {
   sendWhole,
 } from "./exchange.ts";
 import type { ApiHandlers, ForgetWish } from "./handlers.ts";
-import { type OperatorHandlers, historyQueryOf } from "./operator-routes.ts";
+import { type Limits, createLimitedServer } from "./limits.ts";
+import { type OperatorHandlers, blockRequestOf, historyQueryOf } from "./operator-routes.ts";
 import { type RouteMatch, findRoute, routes } from "./routes.ts";
 import { listenOnSocket } from "#api/socket-file.ts";
 
-/** Connections at one time; one more is closed at once, which the plugin takes as a broker that cannot serve. */
-export const MAX_CONNECTIONS = 1_024;
-const MAX_HEADER_BYTES = 16 * 1024;
-/** Until the header, and until the whole request, must have come. */
-const HEADER_LIMIT_MS = 5_000;
-const REQUEST_LIMIT_MS = 15_000;
-/** How long an idle connection is kept for the next request, such as the plugin's confirmation. */
-const IDLE_LIMIT_MS = 30_000;
+/** The plugin treats a refused connection like a broker that is down, and confirms on the idle connection of its call. */
+const LIMITS: Limits = {
+  connections: 1_024,
+  headerBytes: 16 * 1024,
+  headerTime: 5_000,
+  requestTime: 15_000,
+  idleTime: 30_000,
+};
 /** How long open requests may take to end when the server closes. */
 const CLOSE_LIMIT_MS = 2_000;
 
@@ -43,19 +44,10 @@ export async function startApiServer(options: {
   readonly onError: (error: BrokerError) => void;
 }): Promise<ApiServer> {
   const streams = createEventStreams(options.handlers);
-  const server = createServer({
-    maxHeaderSize: MAX_HEADER_BYTES,
-    headersTimeout: HEADER_LIMIT_MS,
-    requestTimeout: REQUEST_LIMIT_MS,
-    keepAliveTimeout: IDLE_LIMIT_MS,
-  });
-  server.maxConnections = MAX_CONNECTIONS;
-  server.on("request", (request, response) => {
+  const server = createLimitedServer(LIMITS, (request, response) => {
     // Without Date, Connection and Keep-Alive, which tell a client on this machine nothing: less to write and to read.
     response.sendDate = false;
     response.removeHeader("Connection");
-    // A client that closes while it is answered is no fault of anybody's.
-    response.on("error", () => response.destroy());
     serve(options.handlers, streams, request, response).catch((thrown: unknown) => {
       const error = toBrokerError(thrown);
       if (error.code === "internal") options.onError(error);
@@ -149,6 +141,12 @@ async function answer(
       return streams.open(response, match.query.get("replay") !== "0");
     case "history":
       return sendLists(response, await handlers.history(historyQueryOf(match.query)));
+    case "addBlock":
+      return sendJson(
+        response,
+        200,
+        await handlers.addBlock(blockRequestOf(await readJson(request))),
+      );
     case "fsck":
       return sendJson(response, 200, await handlers.fsck(repairOf(await readJson(request))));
     case "health":

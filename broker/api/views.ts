@@ -3,6 +3,9 @@
 import { type Ip, type Mac, ipToNumber } from "#core/address/address.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { type Lease, type Owner, describeOwner } from "#core/ledger/lease.ts";
+import { idleReservations } from "#core/decide/capacity.ts";
+import { describeHolder } from "#core/ledger/reservations.ts";
+import { vmNameOf } from "#core/ledger/vm.ts";
 import type { Offer } from "#core/ledger/offers.ts";
 import { isOfPool, poolSize } from "#core/space/pool.ts";
 import { formatPrefix, prefixLast } from "#core/address/prefix.ts";
@@ -17,11 +20,16 @@ export type PortOf = (mac: Mac) => string | undefined;
 export function nameOf(lease: Lease): string | undefined {
   const { podName, podNamespace = "default" } = lease.attachment ?? {};
   return podName === undefined
-    ? (lease.guest?.vmID ?? lease.guest?.hostname)
+    ? (vmNameOf(lease) ?? lease.guest?.hostname)
     : `${podNamespace}/${podName}`;
 }
 
-function leaseView(lease: Lease, ahead: Millis, portOf?: PortOf): LeaseAnswer {
+function reservedFor(ledger: Ledger, ip: Ip): string | undefined {
+  const reservation = ledger.reservations.at(ip);
+  return reservation && describeHolder(reservation.holder);
+}
+
+function leaseView(ledger: Ledger, lease: Lease, ahead: Millis, portOf?: PortOf): LeaseAnswer {
   const { owner, attachment, guest } = lease;
   return {
     ip: lease.ip,
@@ -35,7 +43,9 @@ function leaseView(lease: Lease, ahead: Millis, portOf?: PortOf): LeaseAnswer {
     provisional: lease.provisional === true,
     ...(lease.mac === undefined ? {} : { mac: lease.mac }),
     ...(guest?.hostname === undefined ? {} : { hostname: guest.hostname }),
-    ...(guest?.vmID === undefined ? {} : { vmID: guest.vmID }),
+    vmID: vmNameOf(lease),
+    cocoonID: lease.cocoon?.id,
+    reservedFor: reservedFor(ledger, lease.ip),
     ...(lease.sticky === undefined ? {} : { sticky: lease.sticky }),
     name: nameOf(lease),
     port: lease.state === "leased" && lease.mac !== undefined ? portOf?.(lease.mac) : undefined,
@@ -63,7 +73,8 @@ export function* leaseViews(
   portOf?: PortOf,
 ): Iterable<LeaseAnswer> {
   for (const lease of ledger.leases())
-    if (standingOffer(ledger, lease.ip) === undefined) yield leaseView(lease, ahead, portOf);
+    if (standingOffer(ledger, lease.ip) === undefined)
+      yield leaseView(ledger, lease, ahead, portOf);
   for (const { ip } of ledger.offers.all()) {
     const offer = standingOffer(ledger, ip);
     if (offer !== undefined) yield offerView(offer, pool, ahead);
@@ -87,6 +98,7 @@ export function poolView(ledger: Ledger, pool: Pool): PoolStatus {
     offered++;
     if (ledger.lease(ip)?.pool === pool.name) cooling--;
   }
+  const reserved = idleReservations(ledger, pool);
   const [first, ...blocks] = blocksOf(pool);
   return {
     name: pool.name,
@@ -94,7 +106,8 @@ export function poolView(ledger: Ledger, pool: Pool): PoolStatus {
     ...(first?.gateway === undefined ? {} : { gateway: first.gateway }),
     ...(blocks.length === 0 ? {} : { blocks }),
     size: Number(size),
-    free: Math.max(0, Number(size) - leased - offered - cooling - quarantined),
+    free: Math.max(0, Number(size) - leased - offered - cooling - quarantined - reserved),
+    ...(reserved === 0 ? {} : { reserved }),
     leased,
     offered,
     cooling,
@@ -119,15 +132,18 @@ export function addressView(
   ip: Ip,
   ahead: Millis,
   portOf?: PortOf,
-): Pick<AddressAnswer, "ip" | "pool" | "excluded" | "lease"> {
+): Pick<AddressAnswer, "ip" | "pool" | "excluded" | "lease" | "reservedFor"> {
   const lease = ledger.lease(ip);
   const offer = standingOffer(ledger, ip);
   const excluded = lease === undefined ? exclusion(pool, ip) : undefined;
   const shown =
-    offer === undefined ? lease && leaseView(lease, ahead, portOf) : offerView(offer, pool, ahead);
+    offer === undefined
+      ? lease && leaseView(ledger, lease, ahead, portOf)
+      : offerView(offer, pool, ahead);
   return {
     ip,
     ...(excluded === undefined ? { pool: lease?.pool ?? pool.name } : { excluded }),
+    reservedFor: reservedFor(ledger, ip),
     ...(shown === undefined ? {} : { lease: shown }),
   };
 }

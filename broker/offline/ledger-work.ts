@@ -5,12 +5,14 @@ import { writeCopyFile } from "#state/copy-file.ts";
 import { holdersOf } from "./holders.ts";
 import { copyLedger, planRestoration, restoreLedger } from "./ledger-copies.ts";
 import { fsckOffline } from "./offline-fsck.ts";
+import { readStoredNode } from "./stored-node.ts";
 
 export const ledgerWork = {
   copyLedger,
   fsckOffline,
   holdersOf,
   planRestoration,
+  readStoredNode,
   restoreLedger,
   writeCopyFile,
 } as const;

@@ -6,7 +6,6 @@ import { DAY, type Millis } from "#core/time.ts";
 import type { Health, ProblemReport } from "./health.ts";
 
 const LOG = "journalctl -u cocoon-net -p warning";
-const ENLARGE = "cocoon-net pool add";
 /** Seconds; the alert rule has the same limit. */
 const MAX_LAG = 300;
 
@@ -32,6 +31,7 @@ const ADVICE: Readonly<Record<string, readonly [what: string, next: string]>> = 
     "correct the file, then: systemctl restart cocoon-net",
   ],
   setup: ["Part of the node's network set-up is wrong", LOG],
+  uplinks: ["Routes to other hosts cannot be kept in place", "cocoon-net doctor"],
   strangers: [
     "Another program uses addresses of the pool",
     "cocoon-net leases --state quarantined",
@@ -42,6 +42,8 @@ export interface ProblemSources {
   readonly health: Pick<Health, "unfit" | "reports" | "setup" | "warned">;
   readonly pool: PoolStatus;
   readonly forecast: Forecast;
+  /** The command that enlarges the pool. */
+  readonly enlarge: string;
   /** The node takes more addresses by itself. */
   readonly isGrowing: boolean;
   readonly cluster: ClusterStatus | undefined;
@@ -100,6 +102,7 @@ function poolProblems({
   isGrowing,
   health,
   now,
+  enlarge,
 }: ProblemSources): readonly Problem[] {
   if (isGrowing && !health.warned().includes("growth")) return [];
   const left = pool.free + pool.cooling;
@@ -109,7 +112,7 @@ function poolProblems({
   const use = [`${left} of ${pool.size} addresses are left`, ...states].join(", ");
   if (left === 0)
     return [
-      { code: "pool-full", severity: "problem", what: "The pool is full", why: use, next: ENLARGE },
+      { code: "pool-full", severity: "problem", what: "The pool is full", why: use, next: enlarge },
     ];
   const isSoon = (forecast.fullAt ?? Infinity) - now < DAY && left < pool.size / 2;
   if (!isSoon && left >= pool.size / 10) return [];
@@ -120,7 +123,7 @@ function poolProblems({
       severity: "warning",
       what: "The pool is filling up",
       why,
-      next: ENLARGE,
+      next: enlarge,
     },
   ];
 }

@@ -16,7 +16,7 @@ function causeOf(event: BusinessEvent): Pick<Problem, "why" | "next"> | undefine
       why: `pool ${event.pool} had no address for it`,
       next:
         event.pool === NODE_POOL
-          ? "enlarge the pool with `cocoon-net pool add`; the client retries by itself"
+          ? "enlarge the pool or free an address; the client retries by itself"
           : "widen the ranges in the network's CNI configuration",
     };
   if (event.event === "dhcp.limited")

@@ -1,6 +1,8 @@
 // cocoon-net doctor: everything that would stop it, each with its remedy.
 
 import { Command, Option } from "commander";
+import { findingOf } from "#cli/doctor/broker-checks.ts";
+import { configProblem } from "#cli/problem-text.ts";
 import { checkCloud } from "#cli/doctor/cloud-checks.ts";
 import { cloudEnvironment } from "#config/load.ts";
 import { readCloudSide } from "#provision/cloud-side.ts";
@@ -16,16 +18,19 @@ import { addSettings } from "#cli/setting-options.ts";
 
 export function doctorCommand(context: Context): Command {
   const command = new Command("doctor")
-    .description("look for everything that would stop cocoon-net on this node")
-    .addOption(new Option("--no-cloud", "leave the cloud's side out"))
+    .description("check the machine, the broker and the cloud, and give a remedy for each fault")
+    .addOption(new Option("--no-cloud", "do not query the cloud"))
     .addOption(outputOption());
   addSettings(command, "doctor").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net doctor\n  cocoon-net doctor --no-cloud\n  cocoon-net doctor --platform gke --subnet 172.20.100.0/24\n  cocoon-net doctor --output json | jq '.[] | select(.state != \"ok\")'\n\nOn a node without a pool, name --platform and --subnet to see what would stop init.\nEnds with 7 when there is a problem; warnings alone end with 0.",
+    "\nExamples:\n  cocoon-net doctor\n  cocoon-net doctor --no-cloud\n  cocoon-net doctor --platform gke --subnet 172.20.100.0/24\n  cocoon-net doctor --output json | jq '.[] | select(.state != \"ok\")'\n\nOn a node without a pool, name --platform and --subnet to see what would stop init.\nExits with 7 if there is a problem, and with 0 if there are only warnings.",
   );
   return command.action(async () => {
-    const config = await context.config(command);
-    const facts = await context.terminal.progress("looking", () =>
+    const unknownKeys: Finding[] = [];
+    const config = await context.config(command, (error) =>
+      unknownKeys.push(findingOf(configProblem(error))),
+    );
+    const facts = await context.terminal.progress("checking the node", () =>
       gatherFacts(config, context.client(config), context.now()),
     );
     const { cloud: wanted }: { cloud: boolean } = command.opts();
@@ -38,6 +43,7 @@ export function doctorCommand(context: Context): Command {
             await readCloudSide(pool, { environment: cloudEnvironment() }, context.interrupted()),
           );
     const findings = [
+      ...unknownKeys,
       ...runChecks(facts, config),
       ...(wanted
         ? await context.terminal.progress("reading the cloud", cloud)

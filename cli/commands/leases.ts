@@ -2,26 +2,31 @@
 
 import { Command, Option } from "commander";
 import type { LeaseAnswer } from "#api/contract.ts";
-import { ipToNumber, parseIp } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { ClusterOptions } from "#cli/cluster/list-leases.ts";
 import type { Context } from "#cli/context.ts";
-import { relative, rfc3339 } from "#cli/time-text.ts";
+import { type Selection, sortKeys } from "#cli/leases/lease-table.ts";
+import { listLeases, watchLeases } from "#cli/leases/list-leases.ts";
 import { outputOption, showAnswer } from "#cli/output.ts";
 import { DRY_RUN } from "#cli/plan-text.ts";
 import { addSettings } from "#cli/setting-options.ts";
-import { formatTable } from "#cli/text-table.ts";
 
 const states = ["offered", "leased", "cooling", "quarantined"] as const;
+const notListing = ["forget", "label", "cluster", "node"];
 
 export function leasesCommand(context: Context): Command {
   const command = new Command("leases")
-    .description(
-      "list the addresses in use, release one with --forget, or name a guest with --label",
+    .description("list the addresses in use, release one with --forget, or name a VM with --label")
+    .argument("[search]", "only leases whose name, address, MAC, port or owner contains this")
+    .addOption(
+      new Option("--sort <column>", "sort by this column (default: ip)")
+        .choices(Object.keys(sortKeys))
+        .conflicts(notListing),
     )
+    .addOption(new Option("-w, --watch", "show changes until interrupted").conflicts(notListing))
     .addOption(outputOption())
     .addOption(new Option("--state <state>", "only addresses in this state").choices(states))
-    .addOption(new Option("--forget <ip>", "release this address although its owner did not"))
+    .addOption(new Option("--forget <ip>", "release this address by hand"))
     .addOption(
       new Option(
         "--sequence <number>",
@@ -31,41 +36,48 @@ export function leasesCommand(context: Context): Command {
     .addOption(
       new Option(
         "--force",
-        "with --forget: although it is in use; nobody gets the address for an hour",
+        "with --forget: even if it is in use; quarantines the address for an hour",
       ),
     )
     .addOption(new Option("--dry-run", "with --forget: say what would be released, change nothing"))
     .addOption(
       new Option(
         "--label <ip=vm>",
-        "say which virtual machine the guest on this address is; with nothing behind = it has no name any more",
+        "name the VM on this address; an empty name removes the label",
       ).conflicts(["forget", "dryRun", "cluster"]),
     )
     .addOption(
-      new Option("--cluster", "those of all nodes, as the central store knows them").conflicts(
-        "forget",
-      ),
+      new Option("--cluster", "list all nodes' leases from the central store").conflicts("forget"),
     )
     .addOption(
-      new Option("--node <name>", "those of this node, from the central store").implies({
+      new Option("--node <name>", "list that node's leases from the central store").implies({
         cluster: true,
       }),
     )
     .addOption(
-      new Option("--after <ip>", "with --cluster: the page behind this address").conflicts("node"),
+      new Option("--after <ip>", "with --cluster: the page after this address").conflicts("node"),
     );
   addSettings(command, "leases").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net leases\n  cocoon-net leases --output wide --state cooling\n  cocoon-net leases --forget 10.88.100.7\n  cocoon-net leases --label 10.88.100.8=vm-7\n  cocoon-net leases --output json | jq '.[].ip'\n  cocoon-net leases --cluster --node node-7\n\nAn address is released only when no namespace has it, nobody answers for it and its MAC is behind no port.",
+    "\nExamples:\n  cocoon-net leases\n  cocoon-net leases db-\n  cocoon-net leases --sort name --watch\n  cocoon-net leases --output wide --state cooling\n  cocoon-net leases --forget 10.88.100.7\n  cocoon-net leases --label 10.88.100.8=vm-7\n  cocoon-net leases --output json | jq '.[].ip'\n  cocoon-net leases --cluster --node node-7\n\nA terminal gets a short table with names first; a pipe gets the full one.\nWhile the broker is down, the list comes from its files.\n--forget refuses an address that a namespace has, that answers ARP, or whose MAC is on a port.",
   );
-  return command.action(async () => {
-    const options: ForgetOptions & ClusterOptions & { forget?: string; label?: string } =
-      command.opts();
+  return command.action(async (search: string | undefined) => {
+    const options: ForgetOptions &
+      ClusterOptions &
+      Selection & { watch?: true; forget?: string; label?: string } = command.opts();
+    if (search !== undefined && notListing.some((name) => name in options))
+      throw new BrokerError("invalid-request", "a search word works only on this node's list", {
+        hint: "leave it out; to search the cluster, pipe the list through grep",
+      });
     if (options.cluster === true) {
       const { listOfCluster } = (await import("#cli/cluster/work.ts")).clusterWork;
       await listOfCluster(context, command, options);
     } else if (options.label !== undefined) await label(context, command, options.label);
-    else if (options.forget === undefined) await list(context, command, options.state);
+    else if (options.forget === undefined)
+      await (options.watch === true ? watchLeases : listLeases)(context, command, {
+        ...options,
+        search,
+      });
     else await forget(context, command, options.forget, options);
   });
 }
@@ -74,17 +86,6 @@ interface ForgetOptions {
   readonly sequence?: number;
   readonly force?: true;
   readonly dryRun?: true;
-}
-
-async function list(context: Context, command: Command, state: string | undefined): Promise<void> {
-  const client = context.client(await context.config(command));
-  const all = await context.terminal.progress("reading the leases", () => client.leases());
-  const leases = all
-    .filter((lease) => state === undefined || lease.state === state)
-    .toSorted(byAddress);
-  await showAnswer(context, command, leases.map(forPrograms), (wide) =>
-    leaseTable(leases, wide, context.now()),
-  );
 }
 
 async function forget(
@@ -96,7 +97,7 @@ async function forget(
   const client = context.client(await context.config(command));
   if (options.dryRun === true) {
     const { lease, usage } = await context.terminal.progress(
-      `looking whether ${ip} is in use`,
+      `checking whether ${ip} is in use`,
       () => client.address(ip, "look"),
     );
     const data = { dryRun: true, ip, released: false, owner: lease?.owner ?? "nobody", usage };
@@ -104,7 +105,7 @@ async function forget(
     await say(context, command, data, `${DRY_RUN}${ip}: ${outcome}`);
     return;
   }
-  const answer = await context.terminal.progress(`looking whether ${ip} is in use`, () =>
+  const answer = await context.terminal.progress(`checking whether ${ip} is in use`, () =>
     client.forgetLease(ip, options),
   );
   await say(
@@ -112,7 +113,7 @@ async function forget(
     command,
     answer,
     answer.released
-      ? `${ip} released; it was held by ${answer.owner}${answer.quarantined === true ? "; nobody gets it for an hour" : ""}`
+      ? `${ip} released; it was held by ${answer.owner}${answer.quarantined === true ? "; it is quarantined for an hour" : ""}`
       : `${ip} was not released: its lease has another sequence number`,
   );
 }
@@ -126,7 +127,7 @@ async function label(context: Context, command: Command, text: string): Promise<
   const client = context.client(await context.config(command));
   const answer = await client.labelGuest(text.slice(0, sign), text.slice(sign + 1));
   const { ip, owner, vmID } = answer;
-  await say(context, command, answer, `${ip}, held by ${owner}, is ${vmID || "no known machine"}`);
+  await say(context, command, answer, `${ip}, held by ${owner}, is ${vmID || "now unnamed"}`);
 }
 
 /** What releasing would do, by the same rules as the broker's. */
@@ -137,61 +138,14 @@ function outcomeOf(
 ): string {
   const now = `${state}, held by ${owner}, sequence ${sequence}`;
   if (meant !== sequence) return `stays as it is (${now}): its sequence number is not ${meant}`;
-  if (force === true) return `${now} → quarantined: nobody gets it for an hour`;
-  if (usage === undefined) return `${now} → released if nobody uses it: this broker cannot look`;
+  if (force === true) return `${now} → quarantined for an hour`;
+  if (usage === undefined) return `${now} → released if unused; this broker is too old to check`;
   if (usage !== "") return `stays as it is (${now}): ${usage}`;
   return `${now} → ${state === "leased" ? "cooling" : "free"}`;
 }
 
 const say = (context: Context, command: Command, data: unknown, text: string): Promise<void> =>
   showAnswer(context, command, data, () => `${text}\n`);
-
-export const forPrograms = (lease: LeaseAnswer) => ({
-  ...lease,
-  since: rfc3339(lease.since),
-  ...(lease.until === undefined ? {} : { until: rfc3339(lease.until) }),
-});
-
-export function leaseTable(leases: readonly LeaseAnswer[], wide: boolean, now: number): string {
-  const header = [
-    "IP",
-    "STATE",
-    "OWNER",
-    "SINCE",
-    "UNTIL",
-    ...(wide ? ["POOL", "SEQUENCE", "MAC", "NAME", "ROUTED"] : []),
-  ];
-  const rows = leases.map((lease) => [
-    lease.ip,
-    lease.provisional ? `${lease.state} (unconfirmed)` : lease.state,
-    lease.owner,
-    relative(lease.since, now),
-    lease.until === undefined ? "-" : relative(lease.until, now),
-    ...(wide
-      ? [
-          lease.pool,
-          String(lease.sequence),
-          lease.mac ?? "-",
-          nameOf(lease),
-          lease.routed ? "yes" : "no",
-        ]
-      : []),
-  ]);
-  return formatTable(header, rows);
-}
-
-function nameOf({ attachment, vmID, hostname, sticky }: LeaseAnswer): string {
-  if (attachment?.podName !== undefined)
-    return `${attachment.podNamespace ?? "default"}/${attachment.podName}`;
-  return vmID ?? hostname ?? sticky ?? "-";
-}
-
-function byAddress(one: LeaseAnswer, other: LeaseAnswer): number {
-  const [a, b] = [one, other].map(({ ip }) => parseIp(ip));
-  if (a === undefined || b === undefined || a.includes(":") !== b.includes(":"))
-    return one.ip.localeCompare(other.ip);
-  return ipToNumber(a) < ipToNumber(b) ? -1 : 1;
-}
 
 function wholeNumber(text: string): number {
   if (/^[0-9]{1,15}$/.test(text)) return Number(text);

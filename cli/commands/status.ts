@@ -2,6 +2,7 @@
 
 import { Command, Option } from "commander";
 import type { ClusterStatus, PoolStatus, StatusAnswer } from "#api/contract.ts";
+import type { Forecast, Problem } from "#api/problems.ts";
 import { BrokerError } from "#core/errors.ts";
 import { type PoolFile, readPoolFile } from "#state/pool-file.ts";
 import { readCloudSide } from "#provision/cloud-side.ts";
@@ -15,19 +16,20 @@ import { relative, rfc3339 } from "#cli/time-text.ts";
 import { outputOption, showAnswer } from "#cli/output.ts";
 import { addSettings } from "#cli/setting-options.ts";
 import { formatPairs, formatTable } from "#cli/text-table.ts";
-import type { Terminal } from "#cli/terminal.ts";
+import { configProblem, problemsOf, problemsText } from "#cli/problem-text.ts";
 
 export function statusCommand(context: Context): Command {
   const command = new Command("status")
-    .description("show the broker, its pools and the node's set-up")
-    .addOption(new Option("--no-cloud", "leave the cloud's side out"))
+    .description("show the node's problems, its broker, and how full its pool is")
+    .addOption(new Option("--no-cloud", "do not query the cloud"))
     .addOption(outputOption());
   addSettings(command, "status").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net status\n  cocoon-net status --output json\n  cocoon-net status --no-cloud\n  cocoon-net status --socket /run/other/broker.sock",
+    "\nExamples:\n  cocoon-net status\n  cocoon-net status --output json\n  cocoon-net status --no-cloud\n  cocoon-net status --socket /run/other/broker.sock\n\nExits with 0 while the broker serves, even with problems, and with 3 otherwise.",
   );
   return command.action(async () => {
-    const config = await context.config(command);
+    const unknownKeys: Problem[] = [];
+    const config = await context.config(command, (error) => unknownKeys.push(configProblem(error)));
     const { cloud: wanted }: { cloud: boolean } = command.opts();
     const pool = await readPoolFile(config.poolFile);
     const [node, cloud] = await Promise.all([
@@ -36,116 +38,146 @@ export function statusCommand(context: Context): Command {
         ? readCloudSide(pool, { environment: cloudEnvironment() }, context.interrupted())
         : undefined,
     ]);
-    await showAnswer(
-      context,
-      command,
-      {
-        ...("status" in node
-          ? forPrograms(node.status)
-          : {
-              serving: false,
-              notServing: node.reason.message,
-              pool: pool ?? null,
-              warnings: node.warnings,
-            }),
-        ...(cloud === undefined ? {} : { cloud }),
-      },
-      () =>
-        `${"status" in node ? forPeople(node.status, context) : `${fromFiles(node.reason, pool, config.poolFile)}${warningLines(node.warnings, context.terminal)}`}${cloud === undefined ? "" : `\n${cloudInWords(cloud)}`}`,
+    const isRunning = !(node instanceof BrokerError);
+    const others = await otherServers(config, isRunning ? node.processId : undefined);
+    const local = [...unknownKeys, ...others];
+    const problems = [...local, ...(isRunning ? problemsOf(node) : [brokerDown(node, pool)])];
+    const data = {
+      ...(isRunning
+        ? forPrograms(node)
+        : { serving: false, notServing: node.message, pool: pool ?? null }),
+      warnings: [
+        ...(isRunning ? node.warnings : []),
+        ...local.map(({ why, next }) => `${why}: ${next}`),
+      ],
+      problems,
+      ...(cloud === undefined ? {} : { cloud }),
+    };
+    await showAnswer(context, command, data, (wide) =>
+      [
+        ...(problems.length > 0 ? [problemsText(problems, context.terminal, wide)] : []),
+        ...(problems.length === 0 && isRunning && node.serving
+          ? [`${context.terminal.colour("green", "The broker reports no problems.")}\n`]
+          : []),
+        isRunning ? forPeople(node, context.now()) : fromFiles(pool, config.poolFile),
+        ...(cloud === undefined ? [] : [cloudInWords(cloud)]),
+      ].join("\n"),
     );
-    if ("reason" in node)
-      context.terminal.err(
-        `next: ${pool === undefined ? "cocoon-net adopt --platform local --subnet <cidr>" : node.reason.hint}\n`,
-      );
-    context.exit("status" in node && node.status.serving ? EXIT_OK : EXIT_NOT_RUNNING);
+    // A terminal has just shown the same line.
+    if (!isRunning && context.terminal.screen === undefined)
+      context.terminal.err(`next: ${brokerDown(node, pool).next}\n`);
+    context.exit(isRunning && node.serving ? EXIT_OK : EXIT_NOT_RUNNING);
   });
 }
 
-type NodeSide =
-  | { readonly status: StatusAnswer }
-  | { readonly reason: BrokerError; readonly warnings: readonly string[] };
-
-/** The broker's own account, or why there is none. */
-async function nodeSide(context: Context, config: Config): Promise<NodeSide> {
+/** The broker's status, or the reason why it does not answer. */
+async function nodeSide(context: Context, config: Config): Promise<StatusAnswer | BrokerError> {
   try {
-    const status = await context.terminal.progress("waiting for the broker", () =>
+    return await context.terminal.progress("waiting for the broker", () =>
       context.client(config).status(),
     );
-    const warnings = [...status.warnings, ...(await otherServers(config, status.processId))];
-    return { status: { ...status, warnings } };
   } catch (thrown) {
-    if (thrown instanceof BrokerError && thrown.code === "not-ready")
-      return { reason: thrown, warnings: await otherServers(config, undefined) };
+    if (thrown instanceof BrokerError && thrown.code === "not-ready") return thrown;
     throw thrown;
   }
 }
 
+const brokerDown = ({ message, hint }: BrokerError, pool: PoolFile | undefined): Problem => ({
+  code: "not-serving",
+  severity: "problem",
+  what: "Pods and VMs get no addresses",
+  why: message,
+  next:
+    pool === undefined
+      ? "cocoon-net init in a cloud, or cocoon-net adopt --platform local --subnet <cidr> --manage-iptables"
+      : hint,
+});
+
 /** Another program on this machine that answers the bridge's guests, such as the Go version. */
-async function otherServers(config: Config, broker: number | undefined) {
+async function otherServers(
+  config: Config,
+  broker: number | undefined,
+): Promise<readonly Problem[]> {
   const facts = {
     dhcpListeners: await dhcpListeners(),
     brokerProcess: broker,
     brokerState: broker === undefined ? "absent" : "running",
   } as const;
   const { state, detail, remedy } = checkDhcpPort(facts, config);
-  return state === "ok" ? [] : [`${detail}: ${remedy}`];
+  return state === "ok"
+    ? []
+    : [
+        {
+          code: "dhcp-port",
+          severity: state,
+          what: "The DHCP port is in use",
+          why: detail,
+          next: remedy,
+        },
+      ];
 }
 
-const forPrograms = (status: StatusAnswer) => ({ ...status, since: rfc3339(status.since) });
+const forPrograms = ({ forecast, ...status }: StatusAnswer) => ({
+  ...status,
+  since: rfc3339(status.since),
+  forecast:
+    forecast?.fullAt === undefined ? forecast : { ...forecast, fullAt: rfc3339(forecast.fullAt) },
+});
 
-function forPeople(status: StatusAnswer, { terminal, now }: Context): string {
+function forPeople(status: StatusAnswer, now: number): string {
   const state = status.serving
-    ? terminal.colour("green", "serving")
-    : terminal.colour("red", `not serving: ${status.notServing ?? "no reason given"}`);
+    ? "serving"
+    : `not serving: ${status.notServing ?? "no reason given"}`;
   const { condition, durability, records, detail } = status.ledger;
   const pairs = formatPairs([
     [
       "broker",
-      `${state}, since ${relative(status.since, now())} (process ${status.processId}, version ${status.version})`,
+      `${state}, since ${relative(status.since, now)} (process ${status.processId}, version ${status.version})`,
     ],
     ["node", `${status.node}, platform ${status.platform}, bridge ${status.bridge}`],
     [
       "ledger",
       `${condition}, durability ${durability}, ${records} records${detail === undefined ? "" : `: ${detail}`}`,
     ],
-    ["set-up", setupInWords(status, terminal)],
-    ...(status.cluster === undefined
+    ["set-up", setupInWords(status)],
+    ...(status.forecast === undefined
       ? []
-      : [["cluster", clusterInWords(status.cluster, terminal)] as const]),
+      : [["pool", useInWords(status.pool, status.forecast)] as const]),
+    ...(status.enlarge === undefined || status.forecast?.fullAt === undefined
+      ? []
+      : [["enlarge", status.enlarge] as const]),
+    ...(status.cluster === undefined ? [] : [["cluster", clusterInWords(status.cluster)] as const]),
   ]);
-  return `${pairs}\n${poolTable(status.pools)}${warningLines(status.warnings, terminal)}`;
+  return `${pairs}\n${poolTable(status.pools)}`;
 }
 
-function warningLines(warnings: readonly string[], terminal: Terminal): string {
-  const lines = warnings.map((text) => `${terminal.colour("yellow", "warning")}: ${text}\n`);
-  return lines.length === 0 ? "" : `\n${lines.join("")}`;
+function useInWords({ free, cooling, size, reserved = 0 }: PoolStatus, { text }: Forecast): string {
+  return `${free + cooling} of ${size} left${reserved > 0 ? `, ${reserved} reserved` : ""}; ${text}`;
 }
 
-function setupInWords({ setup }: StatusAnswer, terminal: Terminal): string {
+function setupInWords({ setup }: StatusAnswer): string {
   const wrong = setup.filter(({ state }) => state === "failed" || state === "foreign");
-  if (wrong.length === 0) return `as it should be (${setup.length} items)`;
-  return terminal.colour(
-    "red",
-    wrong
-      .map(
-        ({ item, state, detail }) =>
-          `${item} ${state}${detail === undefined ? "" : ` (${detail})`}`,
-      )
-      .join("; "),
-  );
+  if (wrong.length === 0) return "complete";
+  return wrong
+    .map(
+      ({ item, state, detail }) => `${item} ${state}${detail === undefined ? "" : ` (${detail})`}`,
+    )
+    .join("; ");
 }
 
-function clusterInWords(
-  { store, member, epoch, reason, closed, lag, unsynced }: ClusterStatus,
-  terminal: Terminal,
-): string {
+function clusterInWords({
+  store,
+  member,
+  epoch,
+  reason,
+  closed,
+  lag,
+  unsynced,
+}: ClusterStatus): string {
   const place = member
     ? `member of ${store}, epoch ${epoch}`
-    : terminal.colour("yellow", `no member of ${store}: ${reason ?? "no reason given"}`);
-  const standing =
-    closed === undefined
-      ? place
-      : `${place}; ${terminal.colour("yellow", `nothing new is given away: ${closed}`)}`;
+    : `not registered in ${store}: ${reason ?? "no reason given"}`;
+  const standing = closed === undefined ? place : `${place}; accepts no new pods or VMs: ${closed}`;
   if (unsynced > 0) return `${standing}; leases ${lag} s behind, ${unsynced} unsynced`;
   return member ? `${standing}; leases up to date` : standing;
 }
@@ -163,9 +195,8 @@ const poolTable = (pools: readonly PoolStatus[]): string =>
     ]),
   );
 
-function fromFiles(reason: BrokerError, pool: PoolFile | undefined, path: string): string {
+function fromFiles(pool: PoolFile | undefined, path: string): string {
   return formatPairs([
-    ["broker", reason.message],
     [
       "pool",
       pool === undefined

@@ -1,112 +1,179 @@
-// cocoon-net why: all that is known of one address.
+// cocoon-net why: the present and the past of an address, MAC, pod, VM or port.
 
 import { Command, Option } from "commander";
 import type { AddressAnswer, RecordedEvent } from "#api/contract.ts";
-import { toBrokerError } from "#core/errors.ts";
+import { type HistoryAnswer, type HistoryQuery, isAbout } from "#api/history.ts";
+import type { Problem } from "#api/problems.ts";
+import type { NodeReader } from "#broker/offline/stored-node.ts";
+import { parseIp, parseMac } from "#core/address/address.ts";
+import { BrokerError, toBrokerError } from "#core/errors.ts";
 import type { Config } from "#config/load.ts";
-import type { Context } from "#cli/context.ts";
-import { describeEvent } from "#cli/event-text.ts";
-import { relative, rfc3339 } from "#cli/time-text.ts";
-import { outputOption, showAnswer } from "#cli/output.ts";
+import { type Context, lenientConfig } from "#cli/context.ts";
+import { forPrograms } from "#cli/leases/lease-table.ts";
+import { isForPrograms, isWide, outputOption, showAnswer } from "#cli/output.ts";
+import { TIME_FORMS, parseTime } from "#cli/parse-time.ts";
+import { problemsText } from "#cli/problem-text.ts";
+import { readNode } from "#cli/read-node.ts";
 import { addSettings } from "#cli/setting-options.ts";
-import { formatPairs } from "#cli/text-table.ts";
-import { forPrograms } from "./leases.ts";
+import { rfc3339 } from "#cli/time-text.ts";
+import { addressText, eventsText, holdingsText, summaryText } from "#cli/why/why-text.ts";
+
+/** Holders, and events, in a table and in the other formats. */
+const [SHOWN, SHOWN_WIDE] = [10, 1_000];
+/** Problems that keep every new client from getting an address. */
+const BLOCKING = ["not-serving", "pool-full", "node-closed", "lost-dhcp-requests", "dhcp-socket"];
+
+type Question = HistoryQuery & { readonly subject: string };
+type Explanation = HistoryAnswer & { readonly address?: AddressAnswer };
 
 export function whyCommand(context: Context): Command {
   const command = new Command("why")
-    .description("show who has an address, since when, its route, neighbour and history")
-    .argument("<ip>", "the address")
-    .addOption(new Option("--cluster", "ask the central store, not this node's broker"))
+    .description("explain an address, MAC, pod, VM or port: holder, problems and history")
+    .argument("<subject>", "an address, MAC, [namespace/]pod, VM name, container ID or port")
+    .addOption(new Option("--at <time>", "show the holder at this time").conflicts("cluster"))
+    .addOption(new Option("--cluster", "look the address up in the central store"))
     .addOption(outputOption());
   addSettings(command, "why").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net why 10.88.100.7\n  cocoon-net why 10.88.100.7 --output yaml\n  cocoon-net why 10.88.100.7 --cluster\n\nWhere no broker runs and --store is set, the central store is asked.",
+    `\nExamples:\n  cocoon-net why db-0\n  cocoon-net why 52:54:00:12:34:56\n  cocoon-net why 10.88.100.7 --at 03:00\n  cocoon-net why 10.88.100.7 --cluster\n\nTimes are local: ${TIME_FORMS}.\nWhile the broker is down, the answer comes from its files, or for an address from --store if that is set.\nExits with 4 if the name is unknown.`,
   );
-  return command.action(async (ip: string) => {
-    const config = await context.config(command);
-    const { cluster }: { cluster?: true } = command.opts();
-    const answer = cluster === true ? undefined : await askBroker(context, config, ip);
-    if (answer !== undefined) {
-      await showAnswer(context, command, readable(answer), () => forPeople(answer, context.now()));
-      return;
-    }
-    const { explainInCluster } = (await import("#cli/cluster/work.ts")).clusterWork;
-    await explainInCluster(context, command, ip);
-  });
+  return command.action(
+    async (text: string, flags: { readonly cluster?: true; readonly at?: string }) => {
+      const config = await lenientConfig(context, command);
+      const subject = subjectOf(text);
+      const at = flags.at === undefined ? undefined : parseTime(flags.at, context.now());
+      const problems =
+        flags.cluster === true || at !== undefined ? [] : await problemsNow(context, config);
+      const asksStore =
+        problems === undefined && config.store !== undefined && parseIp(subject) !== undefined;
+      if (flags.cluster === true || asksStore) {
+        const { explainInCluster } = (await import("#cli/cluster/work.ts")).clusterWork;
+        try {
+          return await explainInCluster(context, command, subject);
+        } catch (thrown) {
+          const { code, message } = toBrokerError(thrown);
+          if (!asksStore || code !== "store-unavailable") throw thrown;
+          context.terminal.err(`warning: ${message}\n`);
+        }
+      }
+      const question = {
+        subject,
+        at,
+        limit: isWide(command) || isForPrograms(command) ? SHOWN_WIDE : SHOWN,
+      };
+      const found = await readNode(context, config, (node) => explain(node, question));
+      await show(context, command, question, found, problems ?? []);
+    },
+  );
 }
 
-/** Undefined where no broker runs, and there is a store to ask instead. */
-async function askBroker(
+function subjectOf(text: string): string {
+  const address = parseIp(text) ?? parseMac(text);
+  if (address !== undefined) return address;
+  if (!/^$|^\d+\.\d+\.[\d./]*$|^[\da-f]*:[\da-f]*:[\da-f:]*$/i.test(text)) return text;
+  throw new BrokerError(
+    "invalid-request",
+    `${JSON.stringify(text)} is not an IP address or a MAC`,
+    { hint: "to search for a part of one, use cocoon-net leases <search>" },
+  );
+}
+
+/** Undefined while the broker is down. */
+async function problemsNow(
   context: Context,
   config: Config,
-  ip: string,
-): Promise<AddressAnswer | undefined> {
+): Promise<readonly Problem[] | undefined> {
   try {
-    return await context.terminal.progress("asking the broker", () =>
-      context.client(config).address(ip),
+    return (
+      (await context.terminal.progress("asking the broker", () => context.client(config).status()))
+        .problems ?? []
     );
   } catch (thrown) {
-    if (config.store !== undefined && toBrokerError(thrown).code === "not-ready") return undefined;
+    if (toBrokerError(thrown).code === "not-ready") return undefined;
     throw thrown;
   }
 }
 
-const readable = (answer: AddressAnswer) => ({
-  ...answer,
-  ...(answer.lease === undefined ? {} : { lease: forPrograms(answer.lease) }),
-  history: answer.history.map((event) => ({ ...event, at: rfc3339(event.at) })),
-});
+async function explain(node: NodeReader, question: Question): Promise<Explanation> {
+  const ip = parseIp(question.subject);
+  if (ip === undefined || question.at !== undefined) return node.history(question);
+  const address = await node.address(ip);
+  const past = await node.history(question).catch((thrown: unknown): HistoryAnswer => {
+    // A broker of an earlier release has no such route.
+    if (toBrokerError(thrown).code !== "invalid-request") throw thrown;
+    return { holdings: [], events: [], truncated: false };
+  });
+  // Only the broker's memory has renewals.
+  const older = past.events.filter(({ at }) => at < (address.history[0]?.at ?? Infinity));
+  return { ...past, address, events: [...older, ...address.history].slice(-(question.limit ?? 0)) };
+}
 
-function forPeople(answer: AddressAnswer, now: number): string {
-  const { lease, route, neighbour } = answer;
-  const pairs: (readonly [string, string])[] = [
-    ["address", answer.ip],
-    ["pool", answer.pool ?? "none"],
-    [
-      "state",
-      answer.excluded === undefined
-        ? (lease?.state ?? "free")
-        : `never given away: ${answer.excluded}`,
-    ],
+async function show(
+  context: Context,
+  command: Command,
+  { subject, at }: Question,
+  found: Explanation,
+  all: readonly Problem[],
+): Promise<void> {
+  const { address, holdings, events, truncated, begins } = found;
+  const present = holdings.filter(({ ended }) => ended === undefined);
+  // A problem may name only the MAC or the port of a VM that was asked for by its name.
+  const aliases = [
+    subject,
+    ...(address === undefined ? [holdings.at(-1)?.mac] : []),
+    ...present.flatMap(({ mac, port }) => [mac, port]),
   ];
-  if (lease !== undefined) {
-    pairs.push(
-      ["owner", lease.owner],
-      ["since", `${relative(lease.since, now)} (${rfc3339(lease.since)})`],
-    );
-    if (lease.until !== undefined)
-      pairs.push(["until", `${relative(lease.until, now)} (${rfc3339(lease.until)})`]);
-    if (lease.provisional)
-      pairs.push(["delivery", "not confirmed: kept until its container is known to be gone"]);
-    if (lease.attachment?.podName !== undefined)
-      pairs.push([
-        "pod",
-        `${lease.attachment.podNamespace ?? "default"}/${lease.attachment.podName}`,
-      ]);
-    if (lease.vmID !== undefined) pairs.push(["machine", lease.vmID]);
-    if (lease.hostname !== undefined) pairs.push(["host name", lease.hostname]);
-    if (lease.sticky !== undefined) pairs.push(["sticky", lease.sticky]);
-    pairs.push(["sequence", String(lease.sequence)]);
-  }
-  pairs.push(
-    ["route", routeInWords(route)],
-    [
-      "neighbour",
-      neighbour === undefined
-        ? "none"
-        : `${neighbour.mac}${neighbour.state === undefined ? "" : ` (${neighbour.state})`}`,
-    ],
+  const own = all.filter((problem) =>
+    aliases.some((alias) => alias !== undefined && isAbout(problem, alias)),
   );
-  return `${formatPairs(pairs)}\n${historyText(answer.history, now)}`;
+  const blocking =
+    address === undefined && present.length === 0
+      ? all.filter(({ code }) => BLOCKING.includes(code))
+      : [];
+  if (
+    address === undefined &&
+    at === undefined &&
+    holdings.length + events.length + own.length === 0
+  )
+    throw new BrokerError(
+      "unknown-lease",
+      `this node has no lease or refused request of ${subject}`,
+      {
+        details: blocking.map(({ what, why }) => `${what}: ${why}`).join("\n  "),
+        hint: "for a VM, try its MAC or port, and check that its DHCP client runs; cocoon-net doctor finds firewalls that drop requests",
+      },
+    );
+  const problems = [...new Set([...own, ...blocking])];
+  const data = {
+    subject,
+    at: timeText(at),
+    ...address,
+    lease: address?.lease && forPrograms(address.lease),
+    problems,
+    holdings: holdings.map((one) => ({
+      ...one,
+      since: rfc3339(one.since),
+      ended: timeText(one.ended),
+    })),
+    history: events.map((event: RecordedEvent) => ({ ...event, at: rfc3339(event.at) })),
+    truncated,
+    begins: timeText(begins),
+  };
+  await showAnswer(context, command, data, (wide) =>
+    [
+      address === undefined ? summaryText(subject, found, at) : addressText(address, context.now()),
+      problemsText(problems, context.terminal, wide),
+      holdingsText(holdings),
+      at === undefined || wide ? eventsText(events, context.now()) : "",
+      truncated && at === undefined && !wide ? "Older entries: --output wide\n" : "",
+      address?.excluded === undefined
+        ? ""
+        : `In a cluster, try: cocoon-net why --cluster ${subject}\n`,
+    ]
+      .filter((part) => part !== "")
+      .join("\n"),
+  );
 }
 
-function routeInWords(route: AddressAnswer["route"]): string {
-  if (route === undefined) return "unknown: the kernel could not be asked";
-  if (route.present) return route.expected ? "stands" : "stands, but nobody's lease asks for it";
-  return route.expected ? "MISSING" : "none";
-}
-
-const historyText = (history: readonly RecordedEvent[], now: number): string =>
-  history.length === 0
-    ? "no events since the broker started\n"
-    : history.map((event) => `${relative(event.at, now)}: ${describeEvent(event)}\n`).join("");
+const timeText = (time: number | undefined): string | undefined =>
+  time === undefined ? undefined : rfc3339(time);

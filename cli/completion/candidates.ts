@@ -55,7 +55,8 @@ async function everyCandidate(
 
   const value = option === undefined ? argument?.name() : /<(.+)>/.exec(option.flags)?.[1];
   if (value === "path") return "files";
-  const isHeld = value === "ip" && commandsOfLeases.includes(command.name());
+  const isHeld =
+    (value === "ip" || value === "subject") && commandsOfLeases.includes(command.name());
   const values = isHeld
     ? await heldAddresses(command, typed)
     : ((option ?? argument)?.argChoices ?? []).map((word) => ({ word, meaning: "" }));

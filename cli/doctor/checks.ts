@@ -1,14 +1,9 @@
 // Everything that doctor checks on this machine, in the order in which it is told.
 
+import { checkBroker, checkProblems } from "./broker-checks.ts";
 import { checkCluster } from "./cluster-checks.ts";
 import type { Finding } from "./finding.ts";
-import {
-  checkBroker,
-  checkDhcpPort,
-  checkNft,
-  checkOtherFirewalls,
-  checkOtherServers,
-} from "./guest-checks.ts";
+import { checkDhcpPort, checkNft, checkOtherFirewalls, checkOtherServers } from "./guest-checks.ts";
 import {
   checkBridgeModule,
   checkClock,
@@ -45,6 +40,7 @@ const checks: readonly Check[] = [
   checkRuntime,
   checkStateFolder,
   checkBroker,
+  checkProblems,
   checkSetup,
   checkClock,
   checkPoolFile,

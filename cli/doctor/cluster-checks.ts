@@ -16,8 +16,10 @@ export function checkCluster(
       warning(
         check,
         `is no member: ${cluster.reason ?? "no reason given"}`,
-        "put right what is named, and see `cocoon-net store check`; the node then registers by itself",
-        "the node serves, and the cluster does not see its leases",
+        "remove the cause, and see `cocoon-net store check`; the node then registers by itself",
+        cluster.closed === undefined
+          ? "the node serves, but the cluster does not see its leases"
+          : "new pods and VMs get no addresses",
       ),
     ];
   if (store === undefined || brokerState !== "running") return [];

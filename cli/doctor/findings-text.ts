@@ -1,6 +1,7 @@
 // Findings for people: a line for each, what they notice of it and what to do below.
 
 import type { Terminal, Tone } from "#cli/terminal.ts";
+import { oneLine } from "#cli/text-table.ts";
 import type { Finding } from "./finding.ts";
 
 const tones: Readonly<Record<Finding["state"], Tone>> = {
@@ -14,6 +15,7 @@ export const findingsInWords = (findings: readonly Finding[], terminal: Terminal
 
 function line({ check, state, detail, symptom, remedy }: Finding, terminal: Terminal): string {
   const mark = terminal.colour(tones[state], state.padEnd(7));
-  const more = (name: string, text: string) => (text === "" ? "" : `         ${name}: ${text}\n`);
-  return `${mark}  ${check}: ${detail}\n${more("symptom", symptom ?? "")}${more("remedy", remedy)}`;
+  const more = (name: string, text: string) =>
+    text === "" ? "" : `         ${name}: ${oneLine(text)}\n`;
+  return `${mark}  ${check}: ${oneLine(detail)}\n${more("symptom", symptom ?? "")}${more("remedy", remedy)}`;
 }

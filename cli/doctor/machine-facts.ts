@@ -13,6 +13,8 @@ import { linkNames } from "#provision/local-facts.ts";
 import { type PoolFile, readPoolFile } from "#state/pool-file.ts";
 import type { ApiClient } from "#api/client.ts";
 import type { NodeItem, StatusAnswer } from "#api/contract.ts";
+import type { Problem } from "#api/problems.ts";
+import { problemsOf } from "#cli/problem-text.ts";
 import { type FirewallDrop, firewallDrops } from "#broker/offline/firewall-drops.ts";
 import { goLeftovers } from "#broker/offline/go-leftovers.ts";
 import { type Config, searchPath } from "#config/load.ts";
@@ -55,7 +57,7 @@ export interface MachineFacts {
   readonly failedSetup: readonly NodeItem[] | undefined;
   readonly brokerProcess: number | undefined;
   /** What the running broker warns of. */
-  readonly brokerWarnings: readonly string[];
+  readonly brokerProblems: readonly Problem[];
   /** The node's pool as the broker has it; undefined where it could not be asked. */
   readonly served: { readonly subnet: string; readonly gateway: string | undefined } | undefined;
   /** The node's part in its cluster, where the broker has one. */
@@ -178,17 +180,17 @@ async function factsOfBroker(
 ): Promise<
   Pick<
     MachineFacts,
-    "rogueServers" | "failedSetup" | "brokerProcess" | "brokerWarnings" | "served" | "cluster"
+    "rogueServers" | "failedSetup" | "brokerProcess" | "brokerProblems" | "served" | "cluster"
   >
 > {
   try {
-    const { rogueServers, setup, processId, pool, warnings, cluster } = await client.status();
+    const { rogueServers, setup, processId, pool, cluster, ...status } = await client.status();
     return {
       cluster,
       rogueServers,
       failedSetup: setup.filter(({ state }) => state === "failed"),
       brokerProcess: processId,
-      brokerWarnings: warnings,
+      brokerProblems: problemsOf(status),
       served: { subnet: pool.subnet, gateway: pool.gateway },
     };
   } catch {
@@ -197,7 +199,7 @@ async function factsOfBroker(
       rogueServers: undefined,
       failedSetup: undefined,
       brokerProcess: undefined,
-      brokerWarnings: [],
+      brokerProblems: [],
       served: undefined,
     };
   }

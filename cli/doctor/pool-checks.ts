@@ -111,7 +111,7 @@ export function checkPoolFile(facts: MachineFacts, config: DoctorConfig): Findin
     return problem(
       "pool",
       `${config.poolFile} does not exist`,
-      "cocoon-net init in a cloud; without one cocoon-net adopt --platform local --subnet <cidr>",
+      "cocoon-net init in a cloud; without one cocoon-net adopt --platform local --subnet <cidr> --manage-iptables",
     );
   const subnet = parsePrefix(pool.subnet);
   if (subnet === undefined || !containsIp(subnet, pool.gateway))

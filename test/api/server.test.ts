@@ -105,7 +105,7 @@ describe("refusals", () => {
     [
       "an announced body that is too long",
       request("POST", "/v1/cni", "", { "Content-Length": String(MAX_BODY_BYTES + 1) }),
-      400,
+      413,
       "invalid-request",
     ],
     [
@@ -117,6 +117,21 @@ describe("refusals", () => {
     [
       "a confirmation with a huge token",
       request("POST", "/v1/cni/confirm", JSON.stringify({ confirm: "x".repeat(5_000) })),
+      400,
+      "invalid-request",
+    ],
+    ["a long URL", request("GET", `/v1/leases/${"1".repeat(5_000)}`), 414, "invalid-request"],
+    [
+      "a long header",
+      request("GET", "/v1/status", "", { X: "x".repeat(17_000) }),
+      431,
+      "invalid-request",
+    ],
+    ["a time that is no number", request("GET", "/v1/history?at=noon"), 400, "invalid-request"],
+    ["too much history", request("GET", "/v1/history?limit=100001"), 400, "invalid-request"],
+    [
+      "a block that is no text",
+      request("POST", "/v1/pool/blocks", '{"subnet":7}'),
       400,
       "invalid-request",
     ],
@@ -170,8 +185,28 @@ describe("refusals", () => {
     const chunk = `10000\r\n${"x".repeat(0x10000)}\r\n`;
     const bytes = `POST /v1/cni HTTP/1.1\r\nHost: cocoon-net\r\nTransfer-Encoding: chunked\r\n\r\n${chunk.repeat(18)}0\r\n\r\n`;
     const answer = await exchange(broker.socket, bytes);
-    expect(answer.status).toBe(400);
-    expect(answer.body).toContain("more than 1048576 bytes");
+    expect(answer.status).toBe(413);
+    expect(answer.body).toContain("limit of 1048576 bytes");
+  });
+
+  test("the connection beyond the limit is answered, and a closed one makes room", async () => {
+    await using broker = await fakeBroker();
+    const held = [];
+    for (let count = 0; count < 1_024; count++) {
+      const socket = await connect(broker.socket);
+      // One that has had its answer may stay idle for longer.
+      await new Promise((resolve) =>
+        socket.once("data", resolve).write(request("GET", "/healthz")),
+      );
+      held.push(socket);
+    }
+    const ask = () => exchange(broker.socket, request("GET", "/healthz"));
+    expect(await ask()).toMatchObject({
+      status: 503,
+      body: expect.stringContaining("limit of 1024 connections"),
+    });
+    for (const socket of held) socket.destroy();
+    await expect.poll(ask).toMatchObject({ status: 200 });
   });
 
   test("every error code has a status of its own right", () => {
@@ -221,7 +256,7 @@ describe("hostile input", () => {
 });
 
 describe("metrics over TCP", () => {
-  test("serves /metrics and nothing else", async () => {
+  test("serves metrics and health, and nothing else", async () => {
     await using listener = await startMetricsListener({
       isReady: () => false,
       host: "127.0.0.1",
@@ -232,6 +267,9 @@ describe("metrics over TCP", () => {
     const answer = await fetch(`http://127.0.0.1:${listener.port}/metrics`);
     expect([answer.status, await answer.text()]).toEqual([200, "up 1\n"]);
     expect((await fetch(`http://127.0.0.1:${listener.port}/v1/leases`)).status).toBe(404);
+    expect((await fetch(`http://127.0.0.1:${listener.port}/healthz`)).status).toBe(200);
+    const ready = await fetch(`http://127.0.0.1:${listener.port}/readyz`);
+    expect([ready.status, await ready.json()]).toEqual([503, { ok: false }]);
   });
 
   test("a taken port names the flag", async () => {

@@ -24,10 +24,12 @@ describe("with a broker", () => {
   test("status", async () => {
     const { code, out } = await runCommand(["status", "--socket", broker.socket]);
     expect(code).toBe(0);
-    expect(out).toBe(`broker   serving, since 2 d ago (process 4242, version 0.1.0)
+    expect(out).toBe(`The broker reports no problems.
+
+broker   serving, since 2 d ago (process 4242, version 0.1.0)
 node     node-1, platform local, bridge cni0
 ledger   sound, durability sync, 5 records
-set-up   as it should be (1 items)
+set-up   complete
 cluster  member of etcd://10.0.0.2:2379, epoch 3; leases 4 s behind, 2 unsynced
 
 POOL  SUBNET          GATEWAY      SIZE  FREE  LEASED  OFFERED  COOLING  QUARANTINED
@@ -41,9 +43,9 @@ node  10.88.100.0/24  10.88.100.1  253   250   2       0        1        0
     });
     expect(code).toBe(0);
     expect(out.replaceAll(/ {2,}/g, "  "))
-      .toBe(`IP  STATE  OWNER  SINCE  UNTIL  POOL  SEQUENCE  MAC  NAME  ROUTED
-10.88.100.7  leased  container web-1 eth0 (cocoon-net)  2 d ago  -  node  7  02:00:0a:58:64:07  shop/web-1  yes
-10.88.100.8  leased  guest 52:54:00:00:00:08  2 d ago  1 d ago  node  8  52:54:00:00:00:08  desk  yes
+      .toBe(`IP  STATE  OWNER  SINCE  UNTIL  POOL  SEQUENCE  MAC  NAME  ROUTED  PORT
+10.88.100.7  leased  container web-1 eth0 (cocoon-net)  2 d ago  -  node  7  02:00:0a:58:64:07  shop/web-1  yes  -
+10.88.100.8  leased  guest 52:54:00:00:00:08  2 d ago  1 d ago  node  8  52:54:00:00:00:08  desk  yes  -
 `);
   });
 
@@ -101,7 +103,7 @@ owner      container web-1 eth0 (cocoon-net)
 since      2 d ago (${new Date(SINCE).toISOString()})
 pod        shop/web-1
 sequence   7
-route      stands
+route      present
 neighbour  02:00:0a:58:64:07 (permanent)
 
 2 d ago: lease.bound 10.88.100.7
@@ -112,9 +114,9 @@ neighbour  02:00:0a:58:64:07 (permanent)
     expect((await runCommand(["why", "10.88.100.9", "--socket", broker.socket])).out).toContain(
       "state      free",
     );
-    expect(await runCommand(["why", "ten", "--socket", broker.socket])).toMatchObject({
+    expect(await runCommand(["why", "10.88.100.777", "--socket", broker.socket])).toMatchObject({
       code: 2,
-      err: expect.stringContaining('"ten" is not an IP address'),
+      err: expect.stringContaining('"10.88.100.777" is not an IP address'),
     });
   });
 

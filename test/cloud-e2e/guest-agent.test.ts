@@ -40,7 +40,7 @@ test("guests answer though the agent puts its local route back every second; its
   await waitFor(async () => (await node.namespace.exec(routes.split(" "))) === "", {
     what: "the agent's last route to go",
   });
-  expect(await node.cocoonNet("status")).toMatch(/warning: the guest agent keeps putting back/);
+  expect(await node.cocoonNet("status")).toMatch(/why: the guest agent keeps putting back/);
   expect(await broker.stop()).toBe(0);
   // With nobody to take it away the same route swallows every answer: what was shown above is the broker's doing.
   await node.namespace.exec(put.split(" "));

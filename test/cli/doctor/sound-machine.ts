@@ -44,7 +44,7 @@ export const sound: MachineFacts = {
   state: { writable: true, freeBytes: 1e9 },
   brokerState: "running",
   rogueServers: [],
-  brokerWarnings: [],
+  brokerProblems: [],
   failedSetup: [],
   brokerProcess: 4242,
   served: { subnet: "10.88.100.0/24", gateway: "10.88.100.1" },

@@ -1,13 +1,9 @@
 // doctor's checks of this node: for each cause the symptom that people know and the remedy that helps.
 
 import { expect, test } from "vitest";
+import { checkBroker } from "#cli/doctor/broker-checks.ts";
 import { PROVISIONING_KEY } from "#state/provisioning-journal.ts";
-import {
-  checkBroker,
-  checkDhcpPort,
-  checkOtherFirewalls,
-  checkOtherServers,
-} from "#cli/doctor/guest-checks.ts";
+import { checkDhcpPort, checkOtherFirewalls, checkOtherServers } from "#cli/doctor/guest-checks.ts";
 import { checkBridge, checkProvisioning, checkServedPool } from "#cli/doctor/pool-checks.ts";
 import { checkGuestAgent, checkSecondaryNics } from "#cli/doctor/uplink-checks.ts";
 import type { Finding } from "#cli/doctor/finding.ts";
@@ -38,7 +34,7 @@ const rows: readonly (readonly [
   [
     "the broker is not running",
     () => checkBroker({ ...sound, brokerState: "absent" }, config),
-    "warning",
+    "problem",
     "is not running",
     "no DHCP lease",
     "journalctl -u cocoon-net",
@@ -46,7 +42,7 @@ const rows: readonly (readonly [
   [
     "the broker died",
     () => checkBroker({ ...sound, brokerState: "stale" }, config),
-    "warning",
+    "problem",
     "died",
     "no DHCP lease",
     "start the broker",

@@ -1,0 +1,23 @@
+// The wire format of POST /v1/pool/blocks, which enlarges the node's pool.
+
+import * as z from "zod/mini";
+
+export const blockRequest = z.object({
+  /** CIDR notation. Absent: the cluster chooses. */
+  subnet: z.optional(z.string().check(z.maxLength(64))),
+  /** On an adopted cloud node: the operator has attached the block to the machine. */
+  attached: z.optional(z.boolean()),
+  dryRun: z.optional(z.boolean()),
+});
+export type BlockRequest = z.infer<typeof blockRequest>;
+
+export const blockAnswer = z.object({
+  /** Absent in a dry run where the cluster chooses. */
+  subnet: z.optional(z.string()),
+  dryRun: z.boolean(),
+  /** What is changed, in order: store, cloud, pool.json. Empty if the pool has the block already. */
+  steps: z.array(z.string()),
+  /** Addresses of the pool now. */
+  size: z.number(),
+});
+export type BlockAnswer = z.infer<typeof blockAnswer>;

@@ -1,0 +1,235 @@
+// Enlarges a serving node's pool by one block: first in the store, then in the cloud, and only then for clients.
+// Repeating a request finishes an interrupted one.
+
+import { readFile } from "node:fs/promises";
+import { networkInterfaces } from "node:os";
+import type { BlockAnswer, BlockRequest } from "#api/blocks.ts";
+import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
+import { BrokerError } from "#core/errors.ts";
+import { capabilitiesOf, isCloud } from "#core/platforms.ts";
+import { poolSize } from "#core/space/pool.ts";
+import { furtherBlocks, reserveBlocks, reserveNamed } from "#cluster/growth/further-blocks.ts";
+import { type PoolRecord, join } from "#cluster/growth/growth-saga.ts";
+import { withBlocks, withoutBlocks } from "#cluster/growth/recorded-blocks.ts";
+import { machineOf } from "#cluster/machine-record.ts";
+import { type CloudHands, type NodeMachine, openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
+import type { PoolFile } from "#state/pool-file.ts";
+import { MOST_BLOCKS } from "./block-supply.ts";
+import type { Grower } from "./grower.ts";
+import type { ClusterPart } from "./join-cluster.ts";
+import type { Joined } from "./membership.ts";
+import { howToEnlarge, parseBlock, refuseOverlap } from "./new-block.ts";
+import type { GrowingNode } from "./node-grower.ts";
+import { poolRecord } from "./pool-record.ts";
+import { takenIn } from "./pool-use.ts";
+
+type Node = GrowingNode & { readonly signal: AbortSignal };
+type Membership = Pick<ClusterPart, "joined" | "view">;
+export type AddBlock = (request: BlockRequest) => Promise<BlockAnswer>;
+
+export function blockAdder(
+  node: Node,
+  membership: Membership | undefined,
+  grower: Grower | undefined,
+): AddBlock {
+  let isBusy = false;
+  return async (request) => {
+    if (isBusy)
+      throw new BrokerError("already-running", "another block is being added", {
+        hint: "wait until cocoon-net status shows it",
+      });
+    isBusy = true;
+    const work = (): Promise<BlockAnswer> => addBlock(node, membership, request);
+    return (grower?.exclusively(work) ?? work()).finally(() => (isBusy = false));
+  };
+}
+
+async function addBlock(
+  node: Node,
+  membership: Membership | undefined,
+  request: BlockRequest,
+): Promise<BlockAnswer> {
+  const { dryRun = false } = request;
+  const named = request.subnet === undefined ? undefined : parseBlock(request.subnet);
+  const joined = membership && joinedNow(membership);
+  const signal = AbortSignal.any([node.signal, joined?.ended ?? node.signal]);
+  const given = { pool: node.pool, space: node.services.ledger.space };
+  const record = poolRecord(node.config, given, signal);
+  const file = await record.read();
+  const answer = (block: Prefix | undefined, steps: string[]): BlockAnswer => ({
+    subnet: block && formatPrefix(block),
+    dryRun,
+    steps,
+    size: Number(poolSize(node.pool.sets.flat())),
+  });
+  if (named !== undefined && isOpen(file, named)) return answer(named, []);
+  refuseImpossible(file, request, joined !== undefined);
+  if (named !== undefined) refuseOverlap(named, file, await hostNetworks());
+  const { machine } = machineOf(file);
+  if (named !== undefined && machine !== undefined) await refuseForeignAlias(file, named, signal);
+  const steps = [...(joined ? ["store"] : []), ...(machine ? ["cloud"] : []), "pool.json"];
+  const block = joined === undefined || dryRun ? named : await claim(joined, file, named);
+  if (dryRun || block === undefined) return answer(block, steps);
+
+  const subnet = formatPrefix(block);
+  await record.edit((before) =>
+    withBlocks(before, [block], machine === undefined ? "open" : "there").map((one) =>
+      one.subnet === subnet ? { ...one, kept: true } : one,
+    ),
+  );
+  if (machine !== undefined) {
+    using hands = openCloudHands();
+    const work = { record, hands, signal };
+    if (joined === undefined) await attachAlone(work, block);
+    else
+      await join(
+        {
+          ...work,
+          central: joined.central,
+          member: { ...joined.member, node: file.nodeName },
+          isUnused: (one) => takenIn(given, one) === 0,
+        },
+        [block],
+      );
+  }
+  node.telemetry.record({ event: "pool.grown", blocks: [subnet] });
+  return answer(block, steps);
+}
+
+const isOpen = ({ blocks }: PoolFile, block: Prefix): boolean =>
+  blocks.some(({ subnet, ips }) => subnet === formatPrefix(block) && ips === undefined);
+
+function joinedNow(membership: Membership): Joined {
+  const joined = membership.joined();
+  const { reason = "it is still registering", closed } = membership.view();
+  if (joined !== undefined && closed === undefined) return joined;
+  throw new BrokerError(
+    "store-unavailable",
+    `the node cannot claim a block in its cluster: ${closed ?? reason}`,
+    { hint: "see cocoon-net status and cocoon-net store check, then try again" },
+  );
+}
+
+function refuseImpossible(
+  file: PoolFile,
+  { subnet, attached = false }: BlockRequest,
+  hasStore: boolean,
+): void {
+  const hint = howToEnlarge(file, hasStore);
+  const { machine, movable } = machineOf(file);
+  const isAdopted = isCloud(file.platform) && machine === undefined;
+  if (capabilitiesOf(file.platform).growth === "interfaces")
+    throw new BrokerError(
+      "unsupported",
+      `${file.platform} assigns single addresses of the node's own subnet, so no block can be added`,
+      { hint },
+    );
+  if (movable === true)
+    throw new BrokerError(
+      "unsupported",
+      "this node was set up with --movable, and the addresses of a block cannot move",
+      { hint },
+    );
+  if (isAdopted && !attached)
+    throw new BrokerError(
+      "unsupported",
+      "this node was adopted, so cocoon-net does not change its cloud resources",
+      { hint },
+    );
+  if (attached && !isAdopted)
+    throw new BrokerError("invalid-request", "--attached is only for adopted nodes in a cloud", {
+      hint: "leave it out",
+    });
+  if (subnet === undefined && (!hasStore || isAdopted))
+    throw new BrokerError(
+      "invalid-request",
+      "no block is named, and this node cannot tell which ranges are free",
+      { hint },
+    );
+  if (file.blocks.length >= MOST_BLOCKS)
+    throw new BrokerError(
+      "unsupported",
+      `the limit of ${MOST_BLOCKS} blocks for one node is reached`,
+      { hint: "add a node" },
+    );
+}
+
+const hostNetworks = async (): Promise<Parameters<typeof refuseOverlap>[2]> => ({
+  addresses: Object.values(networkInterfaces())
+    .flat()
+    .flatMap((address) => address?.cidr ?? []),
+  routes: await readFile("/proc/self/net/route", "utf8"),
+});
+
+const cloudMachine = (file: PoolFile, block: Prefix): NodeMachine => ({
+  node: file.nodeName,
+  machine: machineOf(file).machine ?? {},
+  eniIDs: [],
+  blocks: [formatPrefix(block)],
+});
+
+/** The machine may have the range for another purpose, such as GKE's own pods. Teardown would then remove it. */
+async function refuseForeignAlias(
+  file: PoolFile,
+  block: Prefix,
+  signal: AbortSignal,
+): Promise<void> {
+  if (file.blocks.some(({ subnet }) => subnet === formatPrefix(block))) return;
+  using hands = openCloudHands();
+  const { holds } = await hands.look(cloudMachine(file, block), signal);
+  if (holds.length > 0)
+    throw new BrokerError(
+      "cloud-conflict",
+      `this machine already has ${holds.join(" ")} in the cloud, and cocoon-net did not attach it`,
+      { hint: "choose another range" },
+    );
+}
+
+/** A block that an interrupted attempt claimed is used first. */
+async function claim(
+  { central, member: joined }: Joined,
+  file: PoolFile,
+  named: Prefix | undefined,
+): Promise<Prefix | undefined> {
+  const member = { ...joined, node: file.nodeName };
+  const claimed = (await furtherBlocks(central, member)).find(
+    ({ prefix, leaving }) =>
+      !leaving && !isOpen(file, prefix) && formatPrefix(named ?? prefix) === formatPrefix(prefix),
+  );
+  if (claimed !== undefined) return claimed.prefix;
+  const [block] = await (named === undefined
+    ? reserveBlocks(central, member, 1)
+    : reserveNamed(central, member, named));
+  return block;
+}
+
+/** Without a store, the cloud refuses a block that another machine has. While the outcome is unknown, pool.json keeps the block for teardown. */
+async function attachAlone(
+  {
+    record,
+    hands,
+    signal,
+  }: { readonly record: PoolRecord; readonly hands: CloudHands; readonly signal: AbortSignal },
+  block: Prefix,
+): Promise<void> {
+  const file = await record.read();
+  const subnet = formatPrefix(block);
+  const machine = cloudMachine(file, block);
+  const refusal = await hands.give(machine, signal).catch((thrown: unknown) => {
+    if (
+      thrown instanceof BrokerError &&
+      ["cloud-conflict", "cloud-limit", "cloud-denied"].includes(thrown.code)
+    )
+      return thrown;
+    throw thrown;
+  });
+  const isAttached = (await hands.look(machine, signal)).holds.includes(subnet);
+  if (isAttached) return record.edit((before) => withBlocks(before, [block], "open"));
+  if (refusal) await record.edit((before) => withoutBlocks(before, [block]));
+  throw (
+    refusal ??
+    new BrokerError("cloud-unavailable", `the cloud does not show ${subnet} on this machine`, {
+      hint: "run the same command again",
+    })
+  );
+}

@@ -1,0 +1,87 @@
+// Whether a node can take a block that an operator names, and what to do when it cannot.
+
+import {
+  type Prefix,
+  containsPrefix,
+  formatPrefix,
+  guestAddresses,
+  hasHostBits,
+  overlaps,
+  parsePrefix,
+} from "#core/address/prefix.ts";
+import { BrokerError } from "#core/errors.ts";
+import { capabilitiesOf, isCloud } from "#core/platforms.ts";
+import { machineOf } from "#cluster/machine-record.ts";
+import type { PoolFile } from "#state/pool-file.ts";
+
+const NOT_UNICAST = ["0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/3"];
+const ANOTHER = "choose a range that nothing in your network uses";
+
+/** The command that enlarges this node's pool. */
+export function howToEnlarge(file: PoolFile, hasStore: boolean): string {
+  const { growth, maxAddresses } = capabilitiesOf(file.platform);
+  const { machine, movable } = machineOf(file);
+  const isAdopted = isCloud(file.platform) && machine === undefined;
+  const subnet = parsePrefix(file.subnet);
+  const most = Math.min(maxAddresses, subnet === undefined ? 0 : guestAddresses(subnet));
+  if (growth === "interfaces" && isAdopted)
+    return "assign more addresses to the node's interfaces in the cloud, then run: cocoon-net adopt";
+  if (movable === true) return "cocoon-net init --pool-size <number>, or add a node";
+  if (!isAdopted && (file.ips?.length ?? most) < most)
+    return `cocoon-net ${machine === undefined ? "adopt" : "init"} --pool-size ${most}`;
+  if (growth === "interfaces")
+    return "add a node: this one has all the addresses that its interfaces and subnet allow";
+  if (isAdopted)
+    return "attach an unused range to the machine in the cloud, then run: cocoon-net pool add <cidr> --attached";
+  return hasStore ? "cocoon-net pool add" : "cocoon-net pool add <unused cidr>";
+}
+
+export function parseBlock(text: string): Prefix {
+  const block = parsePrefix(text);
+  if (block?.family !== 4 || hasHostBits(text) || block.length < 8 || block.length > 30)
+    throw new BrokerError(
+      "invalid-request",
+      `${JSON.stringify(text)} is not an IPv4 network from /8 to /30`,
+      { hint: "write it like 10.88.101.0/24" },
+    );
+  return block;
+}
+
+/** Throws if the block collides with the pool or with the host's networks. `routes` is the text of /proc/net/route. */
+export function refuseOverlap(
+  block: Prefix,
+  file: PoolFile,
+  host: { readonly addresses: readonly string[]; readonly routes: string },
+): void {
+  const name = formatPrefix(block);
+  const refuse = (ranges: readonly string[], which: string, collides = overlaps): void => {
+    for (const text of ranges) {
+      const other = parsePrefix(text);
+      if (other !== undefined && collides(block, other))
+        throw new BrokerError("address-unavailable", `${name} overlaps ${text}, ${which}`, {
+          hint: ANOTHER,
+        });
+    }
+  };
+  refuse(NOT_UNICAST, "which hosts cannot use");
+  // A block without addresses is left from an interrupted attempt.
+  const others = file.blocks.filter(({ subnet, ips }) => subnet !== name || ips?.length !== 0);
+  refuse(
+    [file, ...others].map(({ subnet }) => subnet),
+    "which the node already serves",
+  );
+  refuse(host.addresses, "a network of this host");
+  // A wider route, such as the default one, is no conflict.
+  refuse(destinations(host.routes), "to which this host has a route", containsPrefix);
+}
+
+const destinations = (routes: string): readonly string[] =>
+  routes
+    .trim()
+    .split("\n")
+    .slice(1)
+    .map((line) => {
+      const [, destination = "", , , , , , mask = ""] = line.split("\t");
+      const length = Number.parseInt(mask, 16).toString(2).replaceAll("0", "").length;
+      return `${Buffer.from(destination, "hex").reverse().join(".")}/${length}`;
+    });

@@ -1,0 +1,45 @@
+// The list of problems as text.
+
+import type { Problem } from "#api/problems.ts";
+import type { StatusAnswer } from "#api/contract.ts";
+import type { BrokerError } from "#core/errors.ts";
+import type { Terminal } from "./terminal.ts";
+import { oneLine } from "./text-table.ts";
+
+const SHOWN = 12;
+
+export function problemsText(
+  problems: readonly Problem[],
+  terminal: Terminal,
+  wide: boolean,
+): string {
+  const shown = wide ? problems : problems.slice(0, SHOWN);
+  const entries = shown.map(
+    ({ severity, what, why, next }) =>
+      `${terminal.colour(severity === "problem" ? "red" : "yellow", severity)}: ${oneLine(what)}\n    why: ${oneLine(why)}\n   next: ${oneLine(next)}\n`,
+  );
+  const more = problems.length - shown.length;
+  return `${entries.join("")}${more > 0 ? `and ${more} more: use --output wide\n` : ""}`;
+}
+
+export const configProblem = ({ message, hint }: BrokerError): Problem => ({
+  code: "config",
+  severity: "problem",
+  what: "The broker will not start with this config file",
+  why: `${message}; ${hint}`,
+  next: "correct the key, then run: cocoon-net config check",
+});
+
+/** A broker of an earlier release reports sentences only. */
+export const problemsOf = ({
+  problems,
+  warnings,
+}: Pick<StatusAnswer, "problems" | "warnings">): readonly Problem[] =>
+  problems ??
+  warnings.map((why) => ({
+    code: "broker",
+    severity: "warning",
+    what: "The broker has a warning",
+    why,
+    next: "journalctl -u cocoon-net",
+  }));

@@ -1,0 +1,28 @@
+// Puts a question to the broker, or to its files while it is down.
+
+import type { NodeReader } from "#broker/offline/stored-node.ts";
+import type { Config } from "#config/load.ts";
+import { toBrokerError } from "#core/errors.ts";
+import type { Context } from "./context.ts";
+
+export async function readNode<Answer>(
+  context: Context,
+  config: Config,
+  question: (node: NodeReader) => Promise<Answer>,
+): Promise<Answer> {
+  const { terminal } = context;
+  try {
+    return await terminal.progress("asking the broker", () => question(context.client(config)));
+  } catch (thrown) {
+    const error = toBrokerError(thrown);
+    // The default state folder does not belong to the broker of a socket that was named.
+    const isOtherBroker = config.sources.socket === "flag" && config.sources.stateDir === "default";
+    if (error.code !== "not-ready" || isOtherBroker) throw error;
+    const warn = (text: string): void => terminal.err(`warning: ${text}\n`);
+    const { readStoredNode } = (await import("#broker/offline/ledger-work.ts")).ledgerWork;
+    const stored = await readStoredNode(config, warn);
+    if (stored === undefined) throw error;
+    warn(`${error.message}; this answer comes from ${config.stateDir}`);
+    return question(stored);
+  }
+}

@@ -1,0 +1,98 @@
+// The parts of the answer of `why` as text.
+
+import type { AddressAnswer, RecordedEvent } from "#api/contract.ts";
+import type { HistoryAnswer, Holding } from "#api/history.ts";
+import type { Millis } from "#core/time.ts";
+import { describeEvent } from "#cli/event-text.ts";
+import { formatPairs, formatTable, oneLine } from "#cli/text-table.ts";
+import { localTime, relative, rfc3339 } from "#cli/time-text.ts";
+
+export function addressText(answer: AddressAnswer, now: number): string {
+  const { lease, route, neighbour } = answer;
+  const pairs: (readonly [string, string])[] = [
+    ["address", answer.ip],
+    ["pool", answer.pool ?? "none"],
+    [
+      "state",
+      answer.excluded === undefined
+        ? (lease?.state ?? "free")
+        : `not allocated here: ${answer.excluded}`,
+    ],
+  ];
+  if (answer.reservedFor !== undefined) pairs.push(["reserved", `for ${answer.reservedFor}`]);
+  if (lease !== undefined) {
+    pairs.push(
+      ["owner", lease.owner],
+      ["since", `${relative(lease.since, now)} (${rfc3339(lease.since)})`],
+    );
+    if (lease.until !== undefined)
+      pairs.push(["until", `${relative(lease.until, now)} (${rfc3339(lease.until)})`]);
+    if (lease.provisional)
+      pairs.push(["delivery", "not confirmed: kept until its container is known to be gone"]);
+    if (lease.attachment?.podName !== undefined)
+      pairs.push([
+        "pod",
+        `${lease.attachment.podNamespace ?? "default"}/${lease.attachment.podName}`,
+      ]);
+    if (lease.vmID !== undefined) pairs.push(["vm", lease.vmID]);
+    if (lease.hostname !== undefined) pairs.push(["host name", lease.hostname]);
+    if (lease.port !== undefined) pairs.push(["port", lease.port]);
+    if (lease.sticky !== undefined) pairs.push(["sticky", lease.sticky]);
+    pairs.push(["sequence", String(lease.sequence)]);
+  }
+  pairs.push(
+    ["route", routeInWords(route)],
+    [
+      "neighbour",
+      neighbour === undefined
+        ? "none"
+        : `${neighbour.mac}${neighbour.state === undefined ? "" : ` (${neighbour.state})`}`,
+    ],
+  );
+  return formatPairs(pairs);
+}
+
+function routeInWords(route: AddressAnswer["route"]): string {
+  if (route === undefined) return "unknown";
+  if (route.present) return route.expected ? "present" : "present, but no lease needs it";
+  return route.expected ? "MISSING" : "none";
+}
+
+const holderOf = ({ name, owner }: Holding): string => name ?? owner;
+
+/** The answer in one line for each address. */
+export function summaryText(
+  subject: string,
+  { holdings, begins }: HistoryAnswer,
+  at: Millis | undefined,
+): string {
+  const when = at === undefined ? "" : ` at ${localTime(at)}`;
+  const lines = holdings
+    .filter(({ ended }) => at !== undefined || ended === undefined)
+    .map((one) => {
+      const where = [one.mac, one.port && `port ${one.port}`].filter(Boolean).join(", ");
+      return `${holderOf(one)} ${at === undefined ? "has" : "had"} ${one.ip}${when}${where && ` (${where})`}`;
+    });
+  if (lines.length > 0) return lines.map((line) => `${oneLine(line)}\n`).join("");
+  if (at === undefined) return `${subject} has no address on this node\n`;
+  if (begins === undefined) return "Unknown: this node has no history\n";
+  return at < begins
+    ? `Unknown: the history begins at ${localTime(begins)}\n`
+    : `No lease is recorded for ${subject}${when}\n`;
+}
+
+export const holdingsText = (holdings: readonly Holding[]): string =>
+  holdings.length === 0
+    ? ""
+    : formatTable(
+        ["HOLDER", "IP", "FROM", "TO"],
+        holdings.map((one) => [
+          holderOf(one),
+          one.ip,
+          localTime(one.since),
+          one.ended === undefined ? "now" : localTime(one.ended),
+        ]),
+      );
+
+export const eventsText = (events: readonly RecordedEvent[], now: Millis): string =>
+  events.map((event) => `${relative(event.at, now)}: ${describeEvent(event)}\n`).join("");

@@ -1,0 +1,192 @@
+// An operator's five questions on a real broker, each answered by one command; then the same commands under bad conditions.
+
+import { chmod, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { stripVTControlCharacters } from "node:util";
+import { beforeAll, expect, test } from "vitest";
+import { COCOON_NET } from "#test/kit/broker-process.ts";
+import { LATE_VM, callForPod, stageNode } from "#test/operate/staged-node.ts";
+
+let staged: Awaited<ReturnType<typeof stageNode>>;
+let node: typeof staged.node;
+beforeAll(async () => {
+  staged = await stageNode();
+  ({ node } = staged);
+  return () => staged[Symbol.asyncDispose]();
+});
+
+const whoHad = () =>
+  node.cocoonNet("why", staged.past.ip, "--at", new Date(staged.past.at).toISOString());
+const onTerminal = (words: string) =>
+  node.namespace.exec(["script", "-qec", `stty cols 80; ${COCOON_NET} ${words}`, "/dev/null"], {
+    env: { ...node.env, TERM: "xterm", NO_COLOR: "" },
+  });
+
+test("when will the pool run out, and how do I enlarge it?", async () => {
+  const status = await node.cocoonNet("status");
+  expect(status).toMatch(/^The broker reports no problems/);
+  expect(status).toMatch(
+    /4 of 13 left; full in about (4\d hours|2 days).*\nenlarge +cocoon-net pool add/,
+  );
+});
+
+test("where is db-0?", async () => {
+  expect(await node.cocoonNet("why", "db-0")).toContain(`shop/db-0 has ${staged.db}`);
+  expect(await node.cocoonNet("leases", "DB-")).toMatch(
+    new RegExp(`^IP +STATE +OWNER +SINCE +UNTIL +NAME\n${staged.db} .* shop/db-0\n$`),
+  );
+  expect((await node.tryCocoonNet("why", "db-1")).code).toBe(4);
+});
+
+test("is the node well?", async () => {
+  await staged.fill();
+  expect(await node.cocoonNet("status")).toMatch(
+    /^problem: The pool is full\n +why: 0 of 13 .*\n +next: cocoon-net pool add/,
+  );
+  expect(await node.tryCocoonNet("doctor")).toMatchObject({
+    code: 7,
+    stdout: expect.stringMatching(/^problem +pool-full: .*\n +remedy: cocoon-net pool add/m),
+  });
+  const { body } = await node.broker.ask("GET", "/metrics");
+  expect(body).toContain('cocoon_net_problems{code="pool-full",severity="problem"} 1');
+  expect(body).toContain('cocoon_net_problems{code="client-refused",severity="warning"} 1');
+  for (const name of ["db-0", ...Object.values(LATE_VM)]) expect(body).not.toContain(name);
+});
+
+test.each(Object.values(LATE_VM))("why has the VM %s no address?", async (subject) => {
+  expect(await node.cocoonNet("why", subject)).toMatch(
+    /has no address.*on port tap-late got no address.*The pool is full/s,
+  );
+});
+
+test("who had this address, before the VM that has it now?", async () => {
+  expect((await node.lease(staged.past.ip))?.ownerParts?.kind).toBe("guest");
+  const answer = await whoHad();
+  expect(answer).toContain(`shop/backup-7 had ${staged.past.ip} at `);
+  expect(answer).not.toContain("guest");
+  expect(await node.cocoonNet("why", staged.past.ip, "--at", "20d")).toMatch(
+    /^Unknown: the history begins/,
+  );
+});
+
+test("pool add ends the problems and changes no lease", async () => {
+  const before = await node.leases();
+  const [own = ""] = await node.namespace.addresses("eth0");
+  await node.namespace.exec(["ip", "route", "add", "172.20.9.0/24", "dev", "eth0"]);
+  for (const subnet of [
+    "172.20.7.0/24",
+    own.replace(/\d+\/\d+$/, "0/24"),
+    "172.20.9.0/24",
+    "224.0.0.0/24",
+  ])
+    expect(await node.broker.ask("POST", "/v1/pool/blocks", { subnet }), subnet).toMatchObject({
+      status: 409,
+    });
+  for (const subnet of [undefined, "172.20.8.1/24", "fd00::/24", "172.20.8.0/31"])
+    expect(await node.broker.ask("POST", "/v1/pool/blocks", { subnet }), subnet).toMatchObject({
+      status: 400,
+    });
+  expect(await node.cocoonNet("pool", "add", "172.20.8.0/24", "--dry-run")).toContain("Would add");
+  expect(await node.cocoonNet("pool", "add", "172.20.8.0/24")).toContain("now has 266 addresses");
+  expect(await node.cocoonNet("pool", "add", "172.20.8.0/24")).toContain("already has");
+  expect(await node.leases()).toEqual(before);
+  expect(await node.vms.boot(LATE_VM.mac)).toMatch(/^172\.20\.8\./);
+  await expect.poll(async () => (await node.status()).problems).toEqual([]);
+});
+
+test("a terminal gets names first, 80 columns and whole colour codes", async () => {
+  await callForPod(node, "ADD", `${"a-long-name-".repeat(10)}7`);
+  const lines = (await onTerminal("leases --sort name")).split("\r\n");
+  expect(lines.join("\n")).toMatch(/^NAME +IP.*\nshop\/a-long\S+…\S+-7 .*\nshop\/db-0 /s);
+  expect(lines.filter(({ length }) => length > 80)).toEqual([]);
+  const status = await onTerminal("status");
+  expect(status).toContain("\u001b[32m");
+  expect(stripVTControlCharacters(status)).not.toMatch(/\[\d+m/);
+});
+
+test("leases --watch and events --since --follow show each change once", async () => {
+  await using watch = node.startCocoonNet("leases", "--watch", "web-");
+  await using events = node.startCocoonNet("events", "--since", "1h", "--follow");
+  await expect.poll(() => watch.stdout() !== "" && events.stdout() !== "").toBe(true);
+  await callForPod(node, "ADD", "web-1");
+  for (const running of [watch, events])
+    await expect.poll(() => running.stdout()).toContain("shop/web-1");
+  expect(events.stdout().match(/lease\.bound.*shop\/(db-0|web-1)/g)).toHaveLength(2);
+});
+
+test("a misspelt config key is reported, and the commands still answer", async () => {
+  const path = join(node.folder, "config.yaml");
+  await writeFile(path, "brigde: cni0\n");
+  for (const [words, code, answer] of [
+    ["status", 0, "serving"],
+    ["leases", 0, "db-0"],
+    ["doctor", 7, "serves on"],
+    ["config check", 2, "is not valid"],
+  ] as const) {
+    const output = await node.tryCocoonNet(...words.split(" "), "--config", path);
+    for (const text of ["did you mean bridge?", answer])
+      expect(output.stdout + output.stderr).toContain(text);
+    expect(output.code).toBe(code);
+  }
+});
+
+test("a full disk gives a message and exit code 1", async () => {
+  const output = await node.namespace.attempt(["sh", "-c", `${COCOON_NET} status >/dev/full`], {
+    env: node.env,
+  });
+  expect(output).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/^cocoon-net: .*no space.*\nnext: .*\n$/),
+  });
+});
+
+test("without root every command says so in the same words", async () => {
+  await chmod(node.paths.state, 0o700);
+  // The checkout may lie in a folder that only root can enter.
+  const script =
+    'mount -t tmpfs none /mnt && mkdir /mnt/c && mount --rbind "$0" /mnt/c && cd / && exec setpriv --reuid 65534 --regid 65534 --clear-groups /mnt/c/dist/cocoon-net "$@"';
+  for (const words of [
+    "status",
+    "leases",
+    "why db-0",
+    "events",
+    "doctor",
+    "fsck",
+    "backup -",
+    "restore /dev/null",
+    "teardown",
+    "daemon",
+    "pool add",
+    "adopt --platform local --subnet 10.1.0.0/24",
+  ]) {
+    const output = await node.namespace.attempt(
+      ["unshare", "--mount", "sh", "-c", script, join(COCOON_NET, "../.."), ...words.split(" ")],
+      { env: node.env },
+    );
+    expect
+      .soft(output, words)
+      .toMatchObject({
+        code: 6,
+        stderr: expect.stringMatching(/^cocoon-net: this command needs root\n/),
+      });
+  }
+});
+
+test("the answers outlast the broker, and doctor fails while it is down", async () => {
+  await node.broker.kill();
+  expect(await whoHad()).toContain("shop/backup-7 had");
+  expect(await node.tryCocoonNet("leases", "db-0")).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining(staged.db),
+    stderr: expect.stringContaining("not running"),
+  });
+  expect(await node.tryCocoonNet("doctor")).toMatchObject({
+    code: 7,
+    stdout: expect.stringMatching(/^problem +broker:/m),
+  });
+  await node.broker.start();
+  expect(await whoHad()).toContain("shop/backup-7 had");
+  expect(await node.cocoonNet("events", "--since", "1h")).toMatch(
+    /lease\.released.*shop\/backup-7/,
+  );
+});

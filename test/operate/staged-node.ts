@@ -1,0 +1,66 @@
+// A real node in the middle of an incident: a pod that is gone, a pod and VMs that run, and a pool that has been filling for days.
+
+import { join } from "node:path";
+import { SegmentWriter } from "#broker/history/segments.ts";
+import { DAY, HOUR } from "#core/time.ts";
+import { COCOON_IPAM } from "#test/kit/broker-process.ts";
+import { client } from "#test/kit/client-packet.ts";
+import type { Node } from "#test/kit/node.ts";
+import { addressOf, callEnvironment, confText } from "#test/kit/plugin-call.ts";
+import { runPlugin } from "#test/kit/plugin-process.ts";
+import { type ServingSetting, startNode } from "#test/kit/serving-node.ts";
+import { waitFor } from "#test/kit/wait-for.ts";
+
+/** The VM that finds the pool full. */
+export const LATE_VM = { mac: client(99), port: "tap-late", name: "late-vm" };
+
+export function callForPod(node: Node, verb: "ADD" | "DEL", name: string) {
+  const call = { verb, id: Buffer.from(name).toString("hex").padEnd(64, "0").slice(0, 64) };
+  const CNI_ARGS = `IgnoreUnknown=1;K8S_POD_NAMESPACE=shop;K8S_POD_NAME=${name}`;
+  return runPlugin(COCOON_IPAM, {
+    env: { ...callEnvironment(node.namespace.path, call), CNI_ARGS },
+    stdin: confText(node, call),
+  });
+}
+
+/** No test can wait for days, so the earlier samples are written beforehand: one more address every twelve hours. */
+async function writeEarlierUse({ paths }: Node) {
+  const retention = { folder: join(paths.state, "history"), maxBytes: 2 ** 26, maxAge: 30 * DAY };
+  const now = Date.now();
+  const samples = Array.from({ length: 9 }, (_, used) => ({
+    at: now - (9 - used) * 12 * HOUR,
+    used,
+    size: 13,
+  }));
+  await new SegmentWriter(retention, "use").append(samples, now);
+}
+
+/** Of the 13 addresses of 172.20.7.0/28, shop/db-0 and eight VMs hold nine. shop/backup-7 held `past.ip` at `past.at`. */
+export async function stageNode(setting: ServingSetting = {}) {
+  await using undo = new AsyncDisposableStack();
+  const node = undo.use(
+    await startNode({ subnet: "172.20.7.0/28", prepare: writeEarlierUse, ...setting }),
+  );
+  const ip = addressOf(await callForPod(node, "ADD", "backup-7"));
+  const past = { ip, at: (await node.lease(ip))?.since ?? 0 };
+  const db = addressOf(await callForPod(node, "ADD", "db-0"));
+  for (let vm = 1; vm <= 8; vm++) await node.vms.boot(client(vm));
+  await callForPod(node, "DEL", "backup-7");
+  const held = undo.move();
+  return {
+    node,
+    past,
+    db,
+    /** Takes the last addresses, including `past.ip`, and has LATE_VM refused. */
+    async fill() {
+      for (let vm = 9; vm <= 12; vm++) await node.vms.boot(client(vm));
+      const { mac, port, name } = LATE_VM;
+      await node.vms.plug(mac, port);
+      await node.vms.send({ type: "discover", mac, more: { 12: [...Buffer.from(name)] } });
+      await waitFor(async () => (await node.status()).problems?.some((one) => one.mac === mac), {
+        what: "the refusal",
+      });
+    },
+    [Symbol.asyncDispose]: () => held.disposeAsync(),
+  };
+}
