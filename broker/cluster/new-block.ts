@@ -22,13 +22,15 @@ export function howToEnlarge(file: PoolFile, hasStore: boolean): string {
   const { growth, maxAddresses } = capabilitiesOf(file.platform);
   const { machine, movable } = machineOf(file);
   const isAdopted = isCloud(file.platform) && machine === undefined;
+  // The broker sets up new interfaces only when it starts.
+  const restart = growth === "interfaces" ? " && systemctl restart cocoon-net" : "";
   const subnet = parsePrefix(file.subnet);
   const most = Math.min(maxAddresses, subnet === undefined ? 0 : guestAddresses(subnet));
   if (growth === "interfaces" && isAdopted)
-    return "assign more addresses to the node's interfaces in the cloud, then run: cocoon-net adopt";
+    return `assign more addresses to the node's interfaces in the cloud, list them in pool.json, then run: systemctl restart cocoon-net`;
   if (movable === true) return "cocoon-net init --pool-size <number>, or add a node";
   if (!isAdopted && (file.ips?.length ?? most) < most)
-    return `cocoon-net ${machine === undefined ? "adopt" : "init"} --pool-size ${most}`;
+    return `cocoon-net ${machine === undefined ? "adopt" : "init"} --pool-size ${most}${restart}`;
   if (growth === "interfaces")
     return "add a node: this one has all the addresses that its interfaces and subnet allow";
   if (isAdopted)

@@ -28,7 +28,7 @@ const ADVICE: Readonly<Record<string, readonly [what: string, next: string]>> = 
   node: ["The node's network cannot be set up", LOG],
   "pool-json": [
     "pool.json is not served as written",
-    "correct the file, then: systemctl restart cocoon-net",
+    "if the file is right: systemctl restart cocoon-net",
   ],
   setup: ["Part of the node's network set-up is wrong", LOG],
   uplinks: ["Routes to other hosts cannot be kept in place", "cocoon-net doctor"],

@@ -90,16 +90,16 @@ test("Volcengine refuses a block, and the command that it names enlarges the ser
   await using world = await openVolcengineWorld({ settings: AT_ONCE, poolSize: 2 });
   const { node } = world;
   await node.cocoonNet(...world.init);
-  await using _broker = await startBroker(node);
+  await using broker = await startBroker(node);
   const { code, stderr } = await node.tryCocoonNet("pool", "add");
   expect(code).toBe(5);
-  const [, next = ""] = /^next: cocoon-net (init .*)$/m.exec(stderr) ?? [];
+  const [, next = ""] = /^next: cocoon-net (init .*) && systemctl restart/m.exec(stderr) ?? [];
   // 8: the instance type takes fewer than the platform's maximum.
   expect([0, 8]).toContain((await node.tryCocoonNet(...next.split(" "))).code);
+  await broker.stop();
+  await broker.start();
   const ips = (await readPoolFile(poolPath(node)))?.ips ?? [];
   expect(ips.length).toBeGreaterThan(2);
-  await expect
-    .poll(async () => (await statusOf(node)).pool.size, { timeout: 15000 })
-    .toBe(ips.length);
+  await expect.poll(async () => (await statusOf(node)).pool.size).toBe(ips.length);
   expect((await statusOf(node)).problems).toEqual([]);
 });

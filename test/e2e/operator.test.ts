@@ -53,7 +53,7 @@ test("is the node well?", async () => {
   for (const name of ["db-0", ...Object.values(LATE_VM)]) expect(body).not.toContain(name);
 });
 
-test.each(Object.values(LATE_VM))("why has the VM %s no address?", async (subject) => {
+test.each([LATE_VM.mac, LATE_VM.port])("why has the VM %s no address?", async (subject) => {
   expect(await node.cocoonNet("why", subject)).toMatch(
     /has no address.*on port tap-late got no address.*The pool is full/s,
   );
@@ -163,12 +163,10 @@ test("without root every command says so in the same words", async () => {
       ["unshare", "--mount", "sh", "-c", script, join(COCOON_NET, "../.."), ...words.split(" ")],
       { env: node.env },
     );
-    expect
-      .soft(output, words)
-      .toMatchObject({
-        code: 6,
-        stderr: expect.stringMatching(/^cocoon-net: this command needs root\n/),
-      });
+    expect.soft(output, words).toMatchObject({
+      code: 6,
+      stderr: expect.stringMatching(/^cocoon-net: this command needs root\n/),
+    });
   }
 });
 

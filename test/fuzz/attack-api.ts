@@ -91,8 +91,10 @@ function faultOf(answer: string, { abandoned }: Attack): string | undefined {
     : undefined;
 }
 
-/** HTTP's own parser answers without a body; so does the look at the length, before anything is read. */
+/** The HTTP parser and the size limits answer before any handler sees the request. */
 const isJudged = (answer: string): boolean =>
   answer.startsWith("HTTP/1.1 ") &&
-  !/^HTTP\/1\.1 (400|408|431) [^\r]*\r\nConnection: close\r\n\r\n/.test(answer) &&
-  !answer.includes("the body has more than");
+  !/^HTTP\/1\.1 (400|408|431) [^\r]*\r\nConnection: close\r\nContent-Type: application\/json\r\nContent-Length: \d+\r\n\r\n[^\r]*(cannot be read|limit)/.test(
+    answer,
+  ) &&
+  !answer.includes("exceeds the limit");
