@@ -30,6 +30,7 @@ import {
   recordedEvent,
   statusAnswer,
 } from "./contract.ts";
+import { type BlockAnswer, type BlockRequest, blockAnswer } from "./blocks.ts";
 import { type HistoryAnswer, type HistoryQuery, historyAnswer } from "./history.ts";
 
 /** Largest answer that is read: 65,536 leases take about 30 MiB. */
@@ -59,6 +60,7 @@ export interface ApiClient {
   labelGuest(ip: string, vmID: string): Promise<LabelAnswer>;
   /** Compares the ledger with what is there; with `repair` the differences are mended. */
   fsck(repair: boolean): Promise<FsckAnswer>;
+  addBlock(request: BlockRequest): Promise<BlockAnswer>;
   history(query: HistoryQuery): Promise<HistoryAnswer>;
   ready(): Promise<HealthAnswer>;
   /** Ends when the broker or the signal ends it, and with `recentOnly` when the recent events are told. */
@@ -117,6 +119,11 @@ export function createApiClient(socketPath: string): ApiClient {
     fsck: (repair) =>
       call(fsckAnswer, "POST", "/v1/fsck", {
         body: JSON.stringify({ repair }),
+        patience: FSCK_LIMIT_MS,
+      }),
+    addBlock: (request) =>
+      call(blockAnswer, "POST", "/v1/pool/blocks", {
+        body: JSON.stringify(request),
         patience: FSCK_LIMIT_MS,
       }),
     history(query) {

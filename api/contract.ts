@@ -118,6 +118,8 @@ export const statusAnswer = z.object({
   warnings: z.array(z.string()),
   problems: z.optional(z.array(problemAnswer)),
   forecast: z.optional(forecastAnswer),
+  /** The command that enlarges this node's pool. */
+  enlarge: z.optional(z.string()),
   /** Absent on a node without a central store. */
   cluster: z.optional(clusterStatus),
   /** Other DHCP servers heard on the bridge. */

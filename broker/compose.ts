@@ -12,6 +12,7 @@ import { endAll } from "#broker/leasing/end-leases.ts";
 import { recoverLeases } from "#broker/leasing/recovery.ts";
 import { createClockWatch } from "#broker/leasing/clock-watch.ts";
 import { createSteadyClock } from "#broker/leasing/steady-clock.ts";
+import { blockAdder } from "#broker/cluster/add-block.ts";
 import { joinCluster } from "#broker/cluster/join-cluster.ts";
 import { nodeGrower } from "#broker/cluster/node-grower.ts";
 import { nodeReclaimer } from "#broker/cluster/node-reclaimer.ts";
@@ -208,6 +209,7 @@ async function setUp(host: Host, opened: AsyncDisposableStack) {
   return {
     poolFile,
     conflists,
+    addBlock: blockAdder(host, membership, grower),
     portOf: node.onBridge.portOf,
     dhcp: dhcp.server.counters,
     rogueServers: () => dhcp.rogues.servers(),

@@ -10,6 +10,8 @@ import type { Problem } from "#api/problems.ts";
 import { type MetricsListener, startMetricsListener } from "#broker/api/metrics-listener.ts";
 import { startApiServer } from "#broker/api/server.ts";
 import { type PortOf, poolView } from "#broker/api/views.ts";
+import type { AddBlock } from "#broker/cluster/add-block.ts";
+import { howToEnlarge } from "#broker/cluster/new-block.ts";
 import type { DhcpCounters } from "#broker/dhcp/counters.ts";
 import type { History } from "#broker/history/history.ts";
 import type { SteadyClock } from "#broker/leasing/steady-clock.ts";
@@ -56,6 +58,7 @@ export interface ReadyNode {
   /** Undefined on a node without a central store. */
   readonly cluster: () => ClusterStatus | undefined;
   readonly history: History;
+  readonly addBlock: AddBlock;
   readonly portOf: PortOf;
   readonly health: Health;
   readonly telemetry: Telemetry;
@@ -76,6 +79,7 @@ export async function serve(node: ReadyNode, signal: AbortSignal): Promise<void>
   node.history.usePorts(node.portOf);
   const problems = problemsOf(node);
   const handlers = {
+    addBlock: node.addBlock,
     history: (query: HistoryQuery) => node.history.query(query),
     ...createApiHandlers({
       ...node,
@@ -184,6 +188,7 @@ function problemsOf(node: ReadyNode): () => Promise<Problem[]> {
       health,
       pool: poolView(node.services.ledger, node.pool),
       forecast: history.forecast(),
+      enlarge: howToEnlarge(served.recorded, node.config.store !== undefined),
       isGrowing: provisioningOf(served.recorded)?.growing === true,
       cluster: node.cluster(),
       refused: refused(),
@@ -221,6 +226,7 @@ async function reportOf(
     warnings: [...warnings, ...changed],
     problems: await problems(),
     forecast: node.history.forecast(),
+    enlarge: howToEnlarge(node.served.recorded, config.store !== undefined),
     rogueServers: [...node.rogueServers()],
     ...(cluster === undefined ? {} : { cluster }),
     ledger: {

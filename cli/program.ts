@@ -9,6 +9,7 @@ import { claimCommand, releaseCommand } from "#cli/commands/claim.ts";
 import { workerCommand } from "#cli/commands/cloud-worker.ts";
 import { clusterCommand } from "#cli/commands/cluster.ts";
 import { answeringCommand, completionCommand } from "#cli/commands/completion.ts";
+import { configCommand } from "#cli/commands/config.ts";
 import { conflistCommand } from "#cli/commands/conflist.ts";
 import { daemonCommand } from "#cli/commands/daemon.ts";
 import { deleteCommand } from "#cli/commands/delete.ts";
@@ -16,6 +17,7 @@ import { doctorCommand } from "#cli/commands/doctor.ts";
 import { eventsCommand } from "#cli/commands/events.ts";
 import { fsckCommand } from "#cli/commands/fsck.ts";
 import { describeCommand, getCommand } from "#cli/commands/get.ts";
+import { helpCommand, versionCommand } from "#cli/commands/help.ts";
 import { initCommand } from "#cli/commands/init.ts";
 import { installCommand } from "#cli/commands/install.ts";
 import { kubeconfigCommand } from "#cli/commands/kubeconfig.ts";
@@ -23,6 +25,7 @@ import { leasesCommand } from "#cli/commands/leases.ts";
 import { moveCommand } from "#cli/commands/move.ts";
 import { nodeCommand } from "#cli/commands/node.ts";
 import { nodesCommand } from "#cli/commands/nodes.ts";
+import { poolCommand } from "#cli/commands/pool.ts";
 import { allocationsCommand, claimsCommand, poolsCommand } from "#cli/commands/pools.ts";
 import { reclaimCommand } from "#cli/commands/reclaim.ts";
 import { reserveCommand } from "#cli/commands/reserve.ts";
@@ -40,6 +43,7 @@ const commands: Readonly<Record<string, readonly ((context: Context) => Command)
   "Set a node up:": [initCommand, adoptCommand, takeoverCommand, installCommand, conflistCommand],
   "Run and watch:": [
     daemonCommand,
+    poolCommand,
     statusCommand,
     leasesCommand,
     reserveCommand,
@@ -68,7 +72,7 @@ const commands: Readonly<Record<string, readonly ((context: Context) => Command)
     deleteCommand,
   ],
   "Find and mend trouble:": [doctorCommand, fsckCommand, backupCommand, restoreCommand],
-  "Also:": [teardownCommand, completionCommand],
+  "Also:": [teardownCommand, configCommand, completionCommand, helpCommand, versionCommand],
 };
 
 export function buildProgram(context: Context): Command {

@@ -54,11 +54,17 @@ export interface ConfigInput {
   readonly onProblem?: (error: BrokerError) => void;
 }
 
+/** The config file that a flag or variable names. */
+export const configFileOf = (
+  flags: Flags,
+  environment: ConfigInput["environment"] = env,
+): string | undefined => textOf(flags["config"]) ?? textOf(environment["COCOON_NET_CONFIG"]);
+
 /** Merges the four sources. Rejects with a BrokerError `invalid-config` that names the source and what was wrong with it. */
 export async function loadConfig(input: ConfigInput = {}): Promise<Config> {
   const flags = input.flags ?? {};
   const environment = input.environment ?? env;
-  const named = textOf(flags["config"]) ?? textOf(environment["COCOON_NET_CONFIG"]);
+  const named = configFileOf(flags, environment);
   const configFile = named ?? DEFAULT_CONFIG_FILE;
   const file = await readConfigFile(
     configFile,

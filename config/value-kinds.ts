@@ -22,6 +22,7 @@ export const nodeCommands = [
   "reserve",
   "why",
   "events",
+  "pool",
 ] as const;
 /** Commands that ask the server of pools and claims. */
 export const serverCommands = [

@@ -11,6 +11,8 @@ export interface PoolBlock {
   readonly gateway: Ip;
   /** The addresses that are this node's, where the others are elsewhere; absent: the whole subnet is. */
   readonly ips?: readonly Ip[] | undefined;
+  /** An operator added it: it stays while it is unused. */
+  readonly kept?: boolean | undefined;
 }
 
 /** What is wrong with a node's subnet and its further blocks side by side; undefined when nothing is. */

@@ -116,7 +116,14 @@ const schema = z.object({
   secondaryNICs: list(nic),
   ips: z.optional(z.array(z.string())),
   away: list(address),
-  blocks: list(z.looseObject({ subnet, gateway: address, ips: z.optional(z.array(address)) })),
+  blocks: list(
+    z.looseObject({
+      subnet,
+      gateway: address,
+      ips: z.optional(z.array(address)),
+      kept: z.optional(z.boolean()),
+    }),
+  ),
   eniIDs: list(z.string()),
   subnetID: text,
   aliasRangeName: text,

@@ -13,6 +13,7 @@ export const routes = [
   { method: "DELETE", path: "/v1/reservations/{ip}", name: "unreserve" },
   { method: "GET", path: "/v1/events", name: "events" },
   { method: "GET", path: "/v1/history", name: "history" },
+  { method: "POST", path: "/v1/pool/blocks", name: "addBlock" },
   { method: "POST", path: "/v1/fsck", name: "fsck" },
   { method: "GET", path: "/healthz", name: "health" },
   { method: "GET", path: "/readyz", name: "ready" },

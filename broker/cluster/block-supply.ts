@@ -11,7 +11,7 @@ import { type GivenPool, takenIn } from "./pool-use.ts";
 import type { Supply, Work } from "./supply.ts";
 
 /** One transaction of the store changes as many; an interface on Google Cloud takes 150 alias ranges, those of others included. */
-const MOST_BLOCKS = 96;
+export const MOST_BLOCKS = 96;
 
 export interface BlockSupplyOptions {
   readonly node: string;
@@ -40,7 +40,7 @@ export function blockSupply(options: BlockSupplyOptions): Supply {
   return {
     ended,
     blocks: () =>
-      openBlocks(options.blocks()).map((block) => ({
+      openBlocks(options.blocks().filter(({ kept }) => kept !== true)).map((block) => ({
         name: formatPrefix(block),
         size: guestAddresses(block),
         taken: takenIn(given, block),

@@ -38,6 +38,8 @@ export interface GrowerOptions {
 export interface Grower extends Keeper {
   /** Somebody was refused an address. */
   exhausted(): void;
+  /** Runs a change of the blocks between two looks. The next look finishes what it leaves halfway. */
+  exclusively<Result>(work: () => Promise<Result>): Promise<Result>;
 }
 
 export function createGrower(options: GrowerOptions): Grower {
@@ -109,9 +111,22 @@ export function createGrower(options: GrowerOptions): Grower {
     return true;
   }
 
-  const keeper = createKeeper({ name: "growth", period: MINUTE, settle: SETTLE, look });
+  let running: Promise<unknown> = Promise.resolve();
+  function inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
+    const result = running.then(work);
+    running = Promise.allSettled([result]);
+    return result;
+  }
+
+  const keeper = createKeeper({
+    name: "growth",
+    period: MINUTE,
+    settle: SETTLE,
+    look: (signal) => inTurn(() => look(signal)),
+  });
   return {
     ...keeper,
+    exclusively: (work) => inTurn(() => work().finally(() => (settled = undefined))),
     exhausted() {
       refused = now();
       keeper.touch();

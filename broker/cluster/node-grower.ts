@@ -5,6 +5,7 @@ import { inWords } from "#core/errors.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import type { Change } from "#core/ledger/record.ts";
 import { recordedBlocks } from "#cluster/growth/recorded-blocks.ts";
+import { machineOf } from "#cluster/machine-record.ts";
 import { openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import type { Config } from "#config/load.ts";
 import { fillingsOf } from "#state/interface-addresses.ts";
@@ -57,6 +58,7 @@ export function nodeGrower(
   const grower = createGrower({
     given,
     isIdle() {
+      if (machineOf(served.recorded).machine === undefined) return true;
       const provisioning = provisioningOf(served.recorded);
       const isGrown = recordedBlocks(served.recorded.blocks).length > 0;
       return provisioning?.growing !== true && !isGrown && fillingsOf(provisioning).length === 0;

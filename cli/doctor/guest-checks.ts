@@ -45,45 +45,6 @@ export function checkOtherServers({ rogueServers }: MachineFacts): Finding {
   );
 }
 
-export function checkBroker(
-  { brokerState, brokerWarnings, notReady }: MachineFacts,
-  config: DoctorConfig,
-): Finding {
-  switch (brokerState) {
-    case "running":
-      return brokerWarnings.length === 0
-        ? ok("broker", `serves on ${config.socket}`)
-        : warning(
-            "broker",
-            `serves, and warns: ${brokerWarnings.join("; ")}`,
-            "each warning names what it is about; it ends when that is put right",
-          );
-    case "not-serving":
-      return problem(
-        "broker",
-        `runs on ${config.socket} but does not serve: ${[notReady, ...brokerWarnings].join("; ")}`,
-        "put right what is named; the broker then goes on by itself, as cocoon-net status shows",
-        symptoms.noLease,
-      );
-    case "stale":
-      return warning(
-        "broker",
-        `${config.socket} is left from a broker that died`,
-        "start the broker; it replaces the file; journalctl -u cocoon-net says why it died",
-        symptoms.noLease,
-      );
-    case "absent":
-      return warning(
-        "broker",
-        "is not running",
-        "systemctl start cocoon-net; if it ends again: journalctl -u cocoon-net",
-        symptoms.noLease,
-      );
-    default:
-      return brokerState satisfies never;
-  }
-}
-
 /** A server that is bound to another link alone does not disturb ours. */
 export function checkDhcpPort(
   {

@@ -1,7 +1,13 @@
 // The blocks that a member has beside its subnet, in the store: taken before the cloud gives them to its machine, free after it lost them.
 
 import { randomUUID } from "node:crypto";
-import { type Prefix, formatPrefix, overlaps, prefixSize } from "#core/address/prefix.ts";
+import {
+  type Prefix,
+  containsPrefix,
+  formatPrefix,
+  overlaps,
+  prefixSize,
+} from "#core/address/prefix.ts";
 import { chooseSubnet } from "#core/cluster/choose-subnet.ts";
 import type { Block } from "#core/cluster/membership.ts";
 import { BrokerError } from "#core/errors.ts";
@@ -37,6 +43,29 @@ export async function furtherBlocks(
 
 const isOwn = ({ node, epoch }: Block, member: NamedMember): boolean =>
   node === member.node && epoch === member.epoch;
+
+/** This very block. It must be one that the cluster could choose itself, so that two nodes that race for it write the same key. */
+export function reserveNamed(
+  central: CentralStore,
+  member: NamedMember,
+  block: Prefix,
+): Promise<readonly Prefix[]> {
+  return take(central, member, ({ parents, prefixLength, reserved }, blocks) => {
+    const other = blocks.find(({ prefix }) => overlaps(prefix, block));
+    const fits =
+      block.length === prefixLength &&
+      parents.some((range) => containsPrefix(range, block)) &&
+      !reserved.some((range) => overlaps(range, block));
+    if (fits && other === undefined) return [block];
+    const reason =
+      other === undefined
+        ? `is not an unreserved /${prefixLength} of ${parents.map(formatPrefix).join(" or ")}`
+        : `overlaps ${formatPrefix(other.prefix)} of node ${other.node}`;
+    throw new BrokerError("address-unavailable", `${formatPrefix(block)} ${reason}`, {
+      hint: "leave the range out, and the cluster chooses one",
+    });
+  });
+}
 
 /** So many free blocks of the cluster's size, or fewer. Throws `pool-exhausted` when there is none. */
 export function reserveBlocks(

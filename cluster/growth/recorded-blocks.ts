@@ -28,7 +28,8 @@ export function withBlocks(
     const subnet = formatPrefix(prefix);
     if (state === "there" && known.has(subnet)) continue;
     const gateway = ipFromNumber(prefix.family, prefix.base + 1n);
-    known.set(subnet, { subnet, gateway, ...(state === "open" ? {} : { ips: [] }) });
+    const kept = known.get(subnet)?.kept === true ? { kept: true } : {};
+    known.set(subnet, { subnet, gateway, ...kept, ...(state === "open" ? {} : { ips: [] }) });
   }
   return [...known.values()];
 }

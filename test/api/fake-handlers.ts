@@ -101,6 +101,7 @@ export function fakeHandlers(leases: Iterable<LeaseAnswer> = [lease, guest]) {
   const listeners = new Set<(event: RecordedEvent) => void>();
   const recent: RecordedEvent[] = [{ at: SINCE, event: "lease.bound", ip: lease.ip }];
   const handlers: ApiHandlers & OperatorHandlers = {
+    addBlock: async ({ subnet }) => ({ subnet, dryRun: false, steps: [], size: status.pool.size }),
     history: async ({ subject }) => ({
       holdings: [],
       events: recent.filter(({ ip }) => ip === (subject ?? ip)),

@@ -52,5 +52,5 @@ test("a stopped process that resumes after its block was freed gives nothing awa
   await expect.poll(() => node.routeOf(held)).toBe("");
   expect((await node.leases()).filter(({ state }) => state === "leased")).toEqual([]);
   expect(client.said()).not.toMatch(/lease of/);
-  expect(await node.cocoonNet("status")).toMatch(/nothing new is given away: .*forgotten/);
+  expect(await node.cocoonNet("status")).toMatch(/accepts no new pods or VMs: .*forgotten/);
 });

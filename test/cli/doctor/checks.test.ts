@@ -96,7 +96,7 @@ test.each<[string, Partial<MachineFacts>, string, string]>([
   ["container runtime", { runtimes: [] }, "warning", "neither"],
   ["state folder", { state: { writable: false, freeBytes: 1e9 } }, "problem", "cannot be written"],
   ["state folder", { state: { writable: true, freeBytes: 1e6 } }, "problem", "0 MiB free"],
-  ["broker", { brokerState: "stale" }, "warning", "died"],
+  ["broker", { brokerState: "stale" }, "problem", "died"],
   [
     "broker",
     { brokerState: "not-serving", notReady: "the ledger has not been writable since noon" },
