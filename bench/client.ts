@@ -18,8 +18,6 @@ export interface CniClient extends Disposable {
   /** ADD, and the confirmation that its result was delivered. */
   add(containerId: string): Promise<void>;
   del(containerId: string): Promise<void>;
-  /** What the plugin leaves in the spool when no broker takes the DEL. */
-  release(containerId: string): string;
 }
 
 export async function createCniClient(node: BenchNode): Promise<CniClient> {
@@ -55,7 +53,6 @@ export async function createCniClient(node: BenchNode): Promise<CniClient> {
     async del(containerId) {
       await call("DEL", containerId);
     },
-    release: (containerId) => JSON.stringify(bodyOf("DEL", containerId)),
     [Symbol.dispose]: () => agent.destroy(),
   };
 }

@@ -34,7 +34,8 @@ test("what Node acts on reaches neither daemon nor command, and SIGUSR1 opens no
 
   process.kill(broker.pid(), "SIGUSR1");
   expect((await node.status()).serving).toBe(true);
-  expect(await node.namespace.exec(["ss", "-Htln"])).toBe("");
+  const otherThanMetrics = ["ss", "-Htln", "sport != :9092"];
+  expect(await node.namespace.exec(otherThanMetrics)).toBe("");
   expect(broker.logs()).not.toContain("Debugger");
 });
 

@@ -25,7 +25,7 @@ trap 'rm -rf "$results"' EXIT
 trap 'exit 143' INT TERM
 
 # System tests wait for about half of their time, so two jobs share a processor. The upper limit saves memory.
-workers=$(($(nproc) * 2))
+workers=$(($(nproc) * 2 + 1))
 [ "$workers" -le 6 ] || workers=6
 workers=${TEST_JOBS:-$workers}
 # These start first, so that no long job runs alone at the end.
