@@ -4,6 +4,7 @@
 # With gke or volcengine as its argument it shows a node of that cloud (test/demo/cloud-demo.ts), the cloud being a fake;
 # with etcd or redis, a cluster of nodes with that store (test/demo/cluster-demo.ts); with reclaim, what becomes of a node that dies
 # (test/demo/reclaim-demo.ts); with pools, the server of pools and claims.
+# DEMO_KEEP=1 keeps the node running until Ctrl-C and serves its web page on loopback, on DEMO_PORT or any free port.
 set -eu
 here=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
 root=$(CDPATH='' cd -- "$here/../.." && pwd)
@@ -27,11 +28,22 @@ if [ "${1:-}" = --inside ]; then
   case $2 in
     node) set -- "$here/demo.ts" ;;
     etcd | redis) set -- "$here/cluster-demo.ts" "$2" ;;
-    pools) set -- "$here/pools-demo.ts" "$("$root/test/setup/kubernetes.sh" kubectl)/kubectl" ;;
+    pools) set -- "$here/pools-demo.ts" ;;
     reclaim) set -- "$here/reclaim-demo.ts" ;;
     *) set -- "$here/cloud-demo.ts" "$2" ;;
   esac
-  TMPDIR=$scratch exec node --enable-source-maps "$@"
+  export TMPDIR="$scratch"
+  [ "${DEMO_KEEP:-}" = 1 ] || exec node --enable-source-maps "$@"
+  ln -s /proc/1/fd/9 /run/outside
+  # In its own session the node does not receive Ctrl-C, so the demo can remove it in order.
+  setsid node --enable-source-maps "$@" 9<&- &
+  demo=$!
+  trap 'kill -TERM "$demo"' INT TERM
+  while :; do
+    code=0
+    wait "$demo" || code=$?
+    [ -e "/proc/$demo" ] || exit "$code"
+  done
 fi
 
 what=${1:-node}
@@ -51,6 +63,6 @@ if [ "$what" = node ] && [ "${DEMO_VM:-1}" != 0 ]; then
     export DEMO_VM
   fi
 fi
-[ "$what" != pools ] || "$root/test/setup/kubernetes.sh" kubectl >/dev/null
 [ -n "${DEMO_NO_BUILD:-}" ] || (cd "$root" && npm run --silent build)
+[ "${DEMO_KEEP:-}" != 1 ] || exec 9</proc/self/ns/net
 exec unshare --mount --propagation private --net --pid --fork --kill-child --mount-proc "$here/demo.sh" --inside "$what"
