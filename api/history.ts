@@ -54,7 +54,7 @@ export function isAbout(entry: Readonly<Record<string, unknown>>, subject: strin
   const field = (key: string): string =>
     typeof entry[key] === "string" ? entry[key].toLowerCase() : "";
   // A guest chooses its host name, and must not appear as the holder of another address or MAC.
-  if (/^[\d.]{7,}$|^[\da-f]*:[\da-f:]+$/.test(wanted))
+  if (/^(\d+\.){3}\d+$|^[\da-f]*:[\da-f:]+$/.test(wanted))
     return field("ip") === wanted || field("mac") === wanted;
   if (["name", "hostname", "port"].some((key) => field(key) === wanted)) return true;
   const id = CONTAINER_ID.exec(field("ownerText") || field("owner"))?.[1] ?? field("containerId");

@@ -3,6 +3,7 @@
 import { errorStatus } from "#broker/api/error-status.ts";
 import { exitCodeOf } from "#cli/exit-codes.ts";
 import { type ErrorCode, errorCodes } from "#core/errors.ts";
+import { differenceKinds } from "#core/fsck/difference.ts";
 import { code, table } from "./table.ts";
 
 const EXPLAINED: Readonly<Record<ErrorCode, readonly [meaning: string, next: string]>> = {
@@ -24,7 +25,7 @@ const EXPLAINED: Readonly<Record<ErrorCode, readonly [meaning: string, next: str
   ],
   "pool-exhausted": [
     "The pool has no free or cooling address.",
-    "`cocoon-net pool add` enlarges the pool.",
+    "`cocoon-net status` names the command that enlarges the pool.",
   ],
   "address-unavailable": [
     "The address is in use, quarantined or outside the pool.",
@@ -146,7 +147,7 @@ const EXPLAINED: Readonly<Record<ErrorCode, readonly [meaning: string, next: str
 export const errorsReference = (): string => `# Errors
 
 Every error has one of these codes. The API returns \`{code, message, details, hint}\` with the HTTP status below.
-A command prints the message and the hint, and exits with the code below.
+A command prints the message and the hint, and exits with the code below. With \`--output json\` it prints that object to standard error.
 
 ${table(
   ["code", "status", "exit code", "what happened", "next step"],
@@ -162,4 +163,21 @@ ${table(
 Codes 1 to 99 come from the CNI specification; higher codes are the plugin's own (\`broker/cni/failure.ts\`). The error's details
 carry the hint. Without a broker, the plugin answers ADD, CHECK and GC with 11 (try again later) and STATUS with 50.
 The broker answers STATUS with 50 while the ledger is unwritable or the bridge forwards nothing.
-`;
+
+## Limits of the broker's API
+
+A request beyond a limit gets an error that names the limit: 413 for the body, 414 for the URL, 431 for the header, 408 for a slow
+request, and 503 with \`overloaded\` for connections, event readers and queues.
+
+## Differences that fsck reports
+
+${table(
+  ["difference", "meaning", "what --repair does"],
+  Object.entries(differenceKinds).map(([kind, words]) => [
+    code(kind),
+    words.meaning,
+    "mending" in words
+      ? words.mending
+      : "nothing: see [troubleshooting](troubleshooting.md#fsck-reports-a-difference)",
+  ]),
+)}`;

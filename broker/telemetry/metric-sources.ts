@@ -17,10 +17,22 @@ export interface MetricSources extends Pick<
 }
 
 export function observe({ ledger, pool, dhcp, ...told }: MetricSources): Observed {
-  const { name, free, offered, leased, cooling, quarantined } = pool;
+  const { name, free, offered, leased, cooling, quarantined, reserved } = pool;
   return {
     ...told,
-    pools: [{ pool: name, states: { free, offered, leased, cooling, quarantined } }],
+    pools: [
+      {
+        pool: name,
+        states: {
+          free,
+          offered,
+          leased,
+          cooling,
+          quarantined,
+          ...(reserved === undefined ? {} : { reserved }),
+        },
+      },
+    ],
     blocks: 1 + (pool.blocks?.length ?? 0),
     activeGuestLeases: guestLeases(ledger),
     dhcpReceived: dhcp.received,

@@ -98,7 +98,7 @@ function messageOf(event: BusinessEvent): string {
     case "lease.freed":
       return `${event.ip} is free again`;
     case "lease.quarantined":
-      return `${event.ip} set aside (${event.reason})`;
+      return `${event.ip} quarantined (${event.reason})`;
     case "lease.found":
       return `${event.ip} is in use without a record (seen by ${event.evidence})`;
     case "lease.orphaned":
@@ -110,19 +110,19 @@ function messageOf(event: BusinessEvent): string {
     case "address.arrived":
       return `${event.ip} came from node ${event.from}`;
     case "node.missing":
-      return `nobody hears of node ${event.node}`;
+      return `node ${event.node} sends no heartbeats`;
     case "node.running":
-      return `nobody hears of node ${event.node}, but its machine runs: see what is wrong there; nothing is taken from it`;
+      return `node ${event.node} sends no heartbeats, but its machine runs, so it keeps its addresses; run cocoon-net doctor there`;
     case "node.over":
-      return `nothing of this node's subnet is its own any more, and its leases end: ${event.reason}; cocoon-net teardown, then cocoon-net init`;
+      return `this node has lost its subnet, and its leases end: ${event.reason}; cocoon-net teardown, then cocoon-net init`;
     case "reclaim.step":
       return `node ${event.node} was given up: ${event.step}`;
     case "reclaim.failed":
       return `the cloud did not give node ${event.node}'s addresses back: ${event.reason}`;
     case "reclaim.suspended":
-      return `nothing is taken from any node: ${event.reason}; cocoon-net reclaim resume`;
+      return `reclaim is suspended: ${event.reason}; cocoon-net reclaim resume`;
     case "reclaim.resumed":
-      return "the nodes that fell silent together are back: dead ones may be given up again";
+      return "the nodes that fell silent together are back: reclaim has resumed";
     case "cooling.shortened":
       return `${event.ip} given again before its cooling ended: nothing else was free in ${event.pool}`;
     case "cooling.requested":
@@ -132,7 +132,7 @@ function messageOf(event: BusinessEvent): string {
     case "pool.grown":
       return `the pool has grown by ${event.blocks.join(" ")}`;
     case "pool.shrunk":
-      return `${event.blocks.join(" ")} was not needed: the pool has it no more`;
+      return `${event.blocks.join(" ")} was unused and has left the pool`;
     case "attachment.refused":
       return `a call for container ${event.containerId} came after its release (${event.reason})`;
     case "dhcp.refused":

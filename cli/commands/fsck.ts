@@ -15,11 +15,11 @@ export function fsckCommand(context: Context): Command {
     .description(
       "compare the ledger with routes, neighbours, namespaces, DHCP, pool.json, leases.json and spool",
     )
-    .addOption(new Option("--repair", "mend the differences; the broker must be running"))
+    .addOption(new Option("--repair", "repair the differences; the broker must be running"))
     .addOption(outputOption());
   addSettings(command, "fsck").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net fsck\n  cocoon-net fsck --repair\n  cocoon-net fsck --output json | jq '.differences[] | select(.mended | not)'\n\nWithout a running broker its files are compared, and nothing is changed.\nEnds with 0 when nothing differs any more, with 7 when something does.",
+    "\nExamples:\n  cocoon-net fsck\n  cocoon-net fsck --repair\n  cocoon-net fsck --output json | jq '.differences[] | select(.mended | not)'\n\nWithout a running broker fsck reads the broker's files and changes nothing.\nExits with 7 if a difference remains. docs/errors.md lists the kinds of difference.",
   );
   return command.action(async () => {
     const config = await context.config(command);
@@ -46,8 +46,8 @@ async function compareNode(
     const error = toBrokerError(thrown);
     if (error.code !== "not-ready") throw error;
     if (repair)
-      throw new BrokerError("not-ready", `nothing was mended: ${error.message}`, {
-        hint: "start the broker, which puts most of it right by itself, and run fsck --repair again; or leave --repair out",
+      throw new BrokerError("not-ready", `nothing was repaired: ${error.message}`, {
+        hint: "start the broker, which repairs most differences by itself, and run fsck --repair again; or leave --repair out",
         cause: error,
       });
     const { fsckOffline } = (await import("#broker/offline/ledger-work.ts")).ledgerWork;
@@ -72,10 +72,10 @@ function oneInWords(
   { kind, about, detail, meaning, mending, mended }: DifferenceAnswer,
   terminal: Terminal,
 ): string {
-  const mark = mended ? terminal.colour("green", "mended") : terminal.colour("red", "differs");
+  const mark = mended ? terminal.colour("green", "repaired") : terminal.colour("red", "differs");
   const next =
     mending === undefined
-      ? "not mended by --repair: see docs/fsck.md"
+      ? "needs a repair by hand: see docs/troubleshooting.md"
       : `${mended ? "done" : "--repair"}: ${mending}`;
   return `${mark}  ${kind} ${about}: ${detail}\n         means: ${meaning}\n         ${next}\n`;
 }

@@ -18,31 +18,31 @@ import type { Context } from "#cli/context.ts";
 import { forgetting, freeInCluster } from "#cli/new-pool.ts";
 import { outputOption, showAnswer } from "#cli/output.ts";
 import { reportTo } from "#cli/progress-text.ts";
-import { planInWords } from "#cli/plan-text.ts";
+import { DRY_RUN, planInWords } from "#cli/plan-text.ts";
 import { addSettings } from "#cli/setting-options.ts";
 
 const STAYS =
-  "without it no container that is still there could be removed; run cocoon-net teardown again when all are gone";
+  "the runtime needs it to delete the remaining containers; run cocoon-net teardown again when all are gone";
 /** How each real run ends. */
-const REMOVED = "done: what the plan names is removed\n";
+const REMOVED = "done: teardown is complete\n";
 
 export function teardownCommand(context: Context): Command {
   const command = new Command("teardown")
     .description(
-      "give back what init took from the cloud, and remove our bridge, routes, rules and files",
+      "release the node's cloud resources, and remove its bridge, routes, rules and files",
     )
     .addOption(new Option("--dry-run", "print what would be removed, change nothing"))
-    .addOption(new Option("--yes", "do not ask, although addresses are in use"))
+    .addOption(new Option("--yes", "do not ask, even if addresses are in use"))
     .addOption(
       new Option(
         "--keep-leases",
-        "remove only our rules and the containers' network, for a change to the Go version",
+        "remove only the firewall rules and the container network, to switch to the Go version",
       ),
     )
     .addOption(outputOption());
   addSettings(command, "teardown").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net teardown --dry-run\n  systemctl stop cocoon-net && cocoon-net teardown\n  cocoon-net teardown --platform volcengine --include-untagged --dry-run\n  cocoon-net teardown --state-dir /var/lib/other --bridge br7\n  cocoon-net teardown --keep-leases\n\nOnly what the journal in pool.json or our tags name is removed; an adopted node loses nothing in the cloud.\nWhile addresses are in use it names their holders and asks; without a terminal it needs --yes, else it ends with 5.\nWhen pool.json is lost, name the --platform and the --node-name that init was given: what carries our tags is found by them.",
+    "\nExamples:\n  cocoon-net teardown --dry-run\n  systemctl stop cocoon-net && cocoon-net teardown\n  cocoon-net teardown --platform volcengine --include-untagged --dry-run\n  cocoon-net teardown --state-dir /var/lib/other --bridge br7\n  cocoon-net teardown --keep-leases\n\nRemoves only cloud resources that pool.json records or that carry cocoon-net's tags. An adopted node keeps them all.\nIf addresses are in use, teardown lists their holders and asks. Without a terminal it then needs --yes, or exits with 5.\nIf pool.json is lost, pass the --platform and --node-name that init was given.",
   );
   return command.action(async () => {
     const config = await context.config(command);
@@ -98,14 +98,24 @@ export function teardownCommand(context: Context): Command {
             `${pool.subnet} stays ${pool.nodeName}'s in the cluster, for when it is set up again; else free it by ${forgetting(pool.nodeName)}`,
           ]),
     ];
+    const isEmpty =
+      warnings.length === 0 &&
+      steps.every(
+        ({ action, target }) =>
+          action === "keep" ||
+          [config.provisioningLockPath, config.brokerLockPath].includes(target),
+      ) &&
+      pool === undefined;
     await showAnswer(context, command, { dryRun: dryRun === true, steps, warnings }, () =>
-      planInWords({ dryRun: dryRun === true, steps, warnings }),
+      isEmpty
+        ? `${dryRun === true ? DRY_RUN : ""}Nothing to remove: this node is not set up.\n`
+        : planInWords({ dryRun: dryRun === true, steps, warnings }),
     );
     if (dryRun === true) return;
     await requireConsent(context, {
       yes: yes === true,
       because: shown(holders),
-      question: "Whoever uses these addresses loses the network. Go on?",
+      question: "These pods and VMs will lose their network. Continue?",
     });
     if (pool !== undefined)
       await context.terminal.progress("removing the node's set-up", () => removeNode(config, pool));
@@ -115,7 +125,7 @@ export function teardownCommand(context: Context): Command {
     await removeConflists(context, config, ours);
     if (cronFile !== undefined) await rm(cronFile, { force: true });
     for (const path of paths) await rm(path, { recursive: true, force: true });
-    context.terminal.err(REMOVED);
+    if (!isEmpty) context.terminal.err(REMOVED);
   });
 }
 
@@ -202,7 +212,7 @@ const folderOf = async (config: Config, network: string): Promise<string> =>
 
 async function conflistStep(config: Config, { fileName, network }: Network): Promise<Step> {
   const path = join(await folderOf(config, network), fileName);
-  const detail = `network ${network}, unless it is somebody else's`;
+  const detail = `network ${network}, unless another program wrote the file`;
   return planFileRemoval(path, await isThere(path), detail);
 }
 

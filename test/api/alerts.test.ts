@@ -32,6 +32,21 @@ const eventOf = (event: string): string => `cocoon_net_events_total{event="${eve
 
 type Texts = Readonly<Record<string, string>>;
 const byState: readonly (readonly [alert: string, metrics: Texts, labels: Texts])[] = [
+  ["CocoonNetDown", { up: "1x10 0x20", cocoon_net_serving: "1x10" }, {}],
+  [
+    "CocoonNetPoolRunningOut",
+    {
+      'cocoon_net_problems{code="pool-filling"}': always(1),
+      cocoon_net_pool_full_timestamp_seconds: always(9_000),
+    },
+    { code: "pool-filling" },
+  ],
+  [
+    "CocoonNetBlockConflict",
+    { 'cocoon_net_warnings{about="cluster-conflict"}': always(1) },
+    { about: "cluster-conflict" },
+  ],
+  ["CocoonNetStoreFilling", { 'cocoon_net_warnings{about="store-space"}': always(1) }, {}],
   ["CocoonNetNotServing", { cocoon_net_serving: always(0) }, {}],
   ["CocoonNetPoolNearlyFull", { [free]: always(9), [leased]: always(91) }, { pool: "node" }],
   ["CocoonNetWarns", { 'cocoon_net_warnings{about="ledger"}': always(1) }, { about: "ledger" }],
@@ -48,6 +63,7 @@ const byEvent = [
   ["CocoonNetReclaimFailed", "reclaim.failed"],
 ] as const;
 const sound = {
+  up: always(1),
   cocoon_net_serving: always(1),
   [free]: always(10),
   [leased]: always(90),
@@ -110,7 +126,12 @@ async function check(metrics: Texts, expected: readonly Raised[]) {
     exp_alerts: expected
       .filter((one) => one.alert === alert)
       .map((one) => ({
-        exp_labels: { ...labels, ...one.labels, instance: NODE },
+        // The store is one for all nodes.
+        exp_labels: {
+          ...labels,
+          ...one.labels,
+          ...(alert === "CocoonNetStoreFilling" ? {} : { instance: NODE }),
+        },
         exp_annotations: Object.fromEntries(
           Object.entries(annotations).map(([name, text]) => [
             name,

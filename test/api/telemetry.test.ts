@@ -50,7 +50,7 @@ const all: readonly [BusinessEvent, level: string, text: string][] = [
   [
     { event: "lease.quarantined", ip: address, reason: "decline" },
     "warn",
-    "10.88.100.7 set aside (decline)",
+    "10.88.100.7 quarantined (decline)",
   ],
   [
     { event: "lease.found", ip: address, evidence: "route" },

@@ -88,7 +88,7 @@ test("restore gives a lost ledger back, and its dry run changes nothing", async 
     /^dry run: nothing is changed\ncopy of node \(10\.94\.0\.0\/24\), made .*\n/,
   );
   expect(dry.out).toMatch(
-    /10\.94\.0\.5 +container .* +nobody +container .*\n1 come back, 0 were given/,
+    /10\.94\.0\.5 +container .* +nobody +container .*\n1 to restore, 0 reassigned/,
   );
   expect(await node.leases()).toEqual([leaseAt(B)]);
   expect(await node.run("restore", node.copy)).toMatchObject({

@@ -129,7 +129,7 @@ describe("teardown", () => {
 
     const wet = await runCommand(teardown);
     expect(wet.code).toBe(0);
-    expect(wet.err).toMatch(/^kept [^]*done: what the plan names is removed\n$/);
+    expect(wet.err).toMatch(/^kept [^]*done: teardown is complete\n$/);
     expect(
       [place.at("state/pool.json"), place.at("cni/30-cocoon-dhcp.conflist")].map(existsSync),
     ).toEqual([false, false]);
@@ -137,6 +137,8 @@ describe("teardown", () => {
       [place.at("state/notes.txt"), place.at("cni/29-cocoon-net.conflist")].map(existsSync),
     ).toEqual([true, true]);
     expect(await runCommand(teardown)).toMatchObject({ code: 0 });
+    rmSync(place.at("cni"), { recursive: true });
+    expect((await runCommand(teardown)).out).toBe("Nothing to remove: this node is not set up.\n");
   });
 
   test("with --keep-leases takes only the containers' network, and asks nothing (NODE-19)", async () => {

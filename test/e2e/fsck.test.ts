@@ -65,7 +65,7 @@ test("a stopped broker's files are compared and left as they are", async () => {
   expect(found.differences[0]).toMatchObject({ about: ip });
   const refused = await node.tryCocoonNet("fsck", "--repair");
   expect(refused.code).toBe(3);
-  expect(refused.stderr).toContain("nothing was mended");
+  expect(refused.stderr).toContain("nothing was repaired");
   expect(before.equals(await readFile(ledger))).toBe(true);
   await node.broker.start();
   expect(await fsck(node)).toMatchObject({ code: 0, offline: false, total: 0 });

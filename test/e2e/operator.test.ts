@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { beforeAll, expect, test } from "vitest";
 import { COCOON_NET } from "#test/kit/broker-process.ts";
+import { commandsBySection } from "#test/packaging/guide-page.ts";
 import { LATE_VM, callForPod, stageNode } from "#test/operate/staged-node.ts";
 
 let staged: Awaited<ReturnType<typeof stageNode>>;
@@ -188,3 +189,28 @@ test("the answers outlast the broker, and doctor fails while it is down", async 
     /lease\.released.*shop\/backup-7/,
   );
 });
+
+test.each(["operate.md", "troubleshooting.md"])(
+  "the commands of docs/%s work as printed",
+  async (page) => {
+    const systemctl: Record<string, () => unknown> = {
+      stop: () => node.broker.stop(),
+      start: () => node.broker.start(),
+      reload: () => process.kill(node.broker.pid(), "SIGHUP"),
+    };
+    const sections = [...(await commandsBySection(page))].filter(
+      ([heading]) => !/web page/i.test(heading),
+    );
+    expect(sections.length).toBeGreaterThan(1);
+    for (const line of sections.flatMap(([, lines]) => lines)) {
+      const [program, ...words] = line
+        .replace(/ *#.*/, "")
+        .replace("/var/backups", node.folder)
+        .split(" ");
+      const service = program === "systemctl" ? systemctl[words[0] ?? ""] : undefined;
+      if (service === undefined)
+        expect(await node.tryCocoonNet(...words), line).toMatchObject({ code: 0 });
+      else await service();
+    }
+  },
+);
