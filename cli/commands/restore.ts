@@ -20,22 +20,19 @@ interface Options {
 
 export function restoreCommand(context: Context): Command {
   const command = new Command("restore")
-    .description("take in a copy of the ledger that backup made; the broker must be stopped")
-    .addArgument(new Argument("<path>", "the file"))
-    .addOption(new Option("--dry-run", "print what would come back, change nothing"))
+    .description("restore leases from a backup; the broker must be stopped")
+    .addArgument(new Argument("<path>", "the backup file"))
+    .addOption(new Option("--dry-run", "print what would be restored, change nothing"))
     .addOption(
-      new Option("--yes", "do not ask; an address that was given away since stays where it is"),
+      new Option("--yes", "do not ask; a reassigned address stays with its present holder"),
     )
     .addOption(
-      new Option(
-        "--quarantine",
-        "do not ask; an address that was given away since is nobody's for an hour",
-      ),
+      new Option("--quarantine", "do not ask; quarantine reassigned addresses for an hour"),
     )
     .addOption(outputOption());
   addSettings(command, "restore").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net restore /var/backups/cocoon-net.ledger --dry-run\n  systemctl stop cocoon-net && cocoon-net restore /var/backups/cocoon-net.ledger; systemctl start cocoon-net\n\nThe copy fills what the ledger lost, and takes no address from anybody. Where an address was given to another since, it\nasks; without a terminal it needs --yes or --quarantine, else it ends with 5. Take --quarantine when those of the copy are\nback as well, as after a return to old snapshots of virtual machines. The ledger before is kept beside the new one.",
+    "\nExamples:\n  cocoon-net restore /var/backups/cocoon-net.ledger --dry-run\n  systemctl stop cocoon-net && cocoon-net restore /var/backups/cocoon-net.ledger; systemctl start cocoon-net\n\nAdds the leases that the ledger lacks; present leases win. If an address was reassigned since the backup, restore asks.\nWithout a terminal it then needs --yes or --quarantine, or exits with 5. Use --quarantine if the old holders are\nrunning again, for example from VM snapshots. The previous ledger is kept beside the new one.",
   );
   return command.action(async (path: string) => {
     const config = await context.config(command);
@@ -56,13 +53,15 @@ export function restoreCommand(context: Context): Command {
     await requireConsent(context, {
       yes: yes === true || quarantine === true,
       because: shown(
-        answer.givenAway.map(({ ip, copied, present }) => `${ip} of ${copied} is ${present}'s now`),
+        answer.givenAway.map(
+          ({ ip, copied, present }) => `${ip} of ${copied} now belongs to ${present}`,
+        ),
       ),
-      question: "They stay with who has them now. Go on?",
+      question: "The present holders keep these addresses. Continue?",
     });
     const tell = (text: string): void => context.terminal.err(`${text}\n`);
     const aside = await restoreLedger(config, plan, tell);
-    if (aside !== undefined) tell(`the ledger before is kept as ${aside}`);
+    if (aside !== undefined) tell(`the previous ledger is kept as ${aside}`);
     tell("done; next: systemctl start cocoon-net (or cocoon-net daemon)");
   });
 }
@@ -113,10 +112,10 @@ function inWords(
     `copy of ${copy.node} (${copy.subnet}), made ${relative(Date.parse(copy.time), now)} (${copy.time})\n`,
     damage === undefined
       ? ""
-      : `warning: the ledger is damaged (${damage}) and may not know what was given away since the copy; the broker looks at the addresses in use\n`,
+      : `warning: the ledger is damaged (${damage}) and may lack leases made since the backup; the broker will scan for addresses in use\n`,
     rows.length === 0 ? "" : table,
     rows.length > limit ? `and ${rows.length - limit} more: --output wide\n` : "",
-    `${back.length} come back, ${givenAway.length} were given to others since\n`,
+    `${back.length} to restore, ${givenAway.length} reassigned since the backup\n`,
     reservations === undefined ? "" : `reservations that come back: ${reservations}\n`,
   ].join("");
 }
