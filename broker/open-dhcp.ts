@@ -1,10 +1,20 @@
-// DHCP on the bridge: the server with its socket, and those who watch over both; for compose.ts alone.
+// DHCP on the bridge: the guards of its ports, the server with its socket, and those who watch over both; for compose.ts alone.
 
 import type { Config } from "#config/load.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { createDhcpServer } from "#broker/dhcp/server.ts";
 import { dhcpRequest } from "#broker/firewall/paths.ts";
-import type { GuestSecurity } from "#broker/guests/guest-security.ts";
+import { type GuardSettings, storeGuestChecks } from "#conflist/guest-checks.ts";
+import type { Pool } from "#core/address/range.ts";
+import { readBounded } from "#state/read-bounded.ts";
+import { replaceFile } from "#state/replace-file.ts";
+import {
+  type GuestSecurity,
+  type GuestSecurityOptions,
+  createGuestSecurity,
+} from "#broker/guests/guest-security.ts";
+import { namespaceId } from "#broker/linux/evidence/namespace-id.ts";
+import { openTables } from "#broker/linux/nftables.ts";
 import { createLostRequests } from "#broker/guests/lost-requests.ts";
 import { rogueWatchOf } from "#broker/guests/rogue-watch.ts";
 import { createDhcpKeeper } from "#broker/guests/socket-keeper.ts";
@@ -14,11 +24,54 @@ import { blockedPaths } from "#broker/linux/packet-filters.ts";
 import { openDhcpSocket } from "#broker/linux/packets/dhcp-socket.ts";
 import { openReplyTap } from "#broker/linux/packets/reply-tap.ts";
 import type { BridgeMtu } from "#broker/setup/bridge-mtu.ts";
-import { dhcpSettingsOf } from "#broker/setup/node-pool.ts";
+import { blocksOf, dhcpSettingsOf } from "#broker/setup/node-pool.ts";
 import type { Served } from "#broker/setup/served.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
 import type { Services } from "./services.ts";
+
+const MAC_FILE_BYTES = 4 << 20;
+
+export interface GuardParts extends Pick<
+  GuestSecurityOptions,
+  "services" | "telemetry" | "health" | "now" | "kernel"
+> {
+  readonly config: Config & GuardSettings;
+  readonly served: Served;
+  readonly pool: Pool;
+}
+
+/** Call it when the bridge exists, and before anything is allocated. */
+export async function openGuards(
+  { served, pool, ...parts }: GuardParts,
+  signal: AbortSignal,
+): Promise<GuestSecurity> {
+  const { config, health } = parts;
+  const security = createGuestSecurity({
+    ...parts,
+    blocks: () => blocksOf(served.recorded),
+    nft: openTables(),
+    macFile: {
+      read: () => readBounded(config.additionalMacsPath, MAC_FILE_BYTES),
+      write: (text) => replaceFile(config.additionalMacsPath, text, 0o600),
+    },
+    namespaceId,
+  });
+  await security.start(config.firstTakeover ? pool : undefined, signal);
+  served.onChange(() => security.touch());
+  if (config.firstTakeover) await storeGuards({ ...config, firstTakeover: false }, health);
+  return security;
+}
+
+/** A full disk must not stop the broker from starting. */
+export const storeGuards = (config: Config & GuardSettings, health: Health): Promise<void> =>
+  storeGuestChecks(config.guardsPath, config).catch((error: Error) =>
+    health.warn("guard settings", {
+      what: `${config.guardsPath} could not be written`,
+      why: error.message,
+      next: `repair the disk, then restart the broker with --guest-isolation=${config.guestIsolation} --guest-mac-check=${config.guestMacCheck}`,
+    }),
+  );
 
 export interface DhcpParts {
   readonly config: Config;
@@ -56,6 +109,7 @@ export async function openDhcp(
           .catch((error: Error) => trouble({ kind: "dhcp-reply" }, error)),
     },
     leasing: security.leasing,
+    findPort: security.findPort,
     settings: settings(),
     now: () => clock.now(),
     random: Math.random,
@@ -63,7 +117,7 @@ export async function openDhcp(
   });
   for (const source of [mtu, served]) source.onChange(() => server.configure(settings()));
   const tap = opened.use(openReplyTap(bridge));
-  const rogues = rogueWatchOf({ tap, clock, telemetry, health, ports: security.ports, trouble });
+  const rogues = rogueWatchOf({ tap, clock, telemetry, health, seenOn: security.seenOn, trouble });
   const keeper = createDhcpKeeper({
     socket,
     bridgeIndex: () => interfaceIndex(bridge),
@@ -78,5 +132,5 @@ export async function openDhcp(
     log: telemetry.log,
     trouble,
   });
-  return { server, keeper, rogues, lost, asked: () => socket.counters().received };
+  return { server, keeper, rogues, lost };
 }

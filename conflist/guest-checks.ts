@@ -1,31 +1,91 @@
-// What the guests' conflist promises of guests' ports. The broker keeps it: many bridge plugins ignore these keys, and none reads them for taps.
+// Chooses the guard settings of VM ports, and stores them in guards.json so that a node keeps them without flags.
 
+import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { BrokerError } from "#core/errors.ts";
 import { readBounded } from "#state/read-bounded.ts";
+import { replaceFile } from "#state/replace-file.ts";
 import { type GuestChecks, guestNetwork } from "./conflist.ts";
 import { MAX_CONFLIST_BYTES } from "./write.ts";
 
-/** As the operator says; else as the conflist that stands says, so that a node keeps what it had; on a new node both. */
-export async function chooseGuestChecks(
-  folder: string,
-  asked: { readonly [Check in keyof GuestChecks]: boolean | undefined },
-): Promise<GuestChecks> {
-  const standing = await readBridgePlugin(join(folder, guestNetwork.fileName));
-  const says = (key: string): boolean => standing === undefined || standing[key] === true;
+export interface GuardSettings extends GuestChecks {
+  /** No broker has served here yet, so running VMs may hold addresses that the ledger lacks. */
+  readonly firstTakeover: boolean;
+}
+
+export type GuardConfig = {
+  readonly [Check in keyof GuestChecks]: GuestChecks[Check] | undefined;
+} & {
+  readonly [Path in "cniConfDir" | "guardsPath" | "ledgerPath" | "nodeMemoryPath"]: string;
+};
+
+const MAX_BYTES = 4_096;
+
+/** Flags come first, then guards.json, then the conflist of an earlier version. A new node gets both guards. */
+export async function chooseGuestChecks(config: GuardConfig): Promise<GuardSettings> {
+  const before = (await readStored(config.guardsPath)) ?? (await inherited(config));
   return {
-    guestIsolation: asked.guestIsolation ?? says("portIsolation"),
-    guestMacCheck: asked.guestMacCheck ?? says("macspoofchk"),
+    guestIsolation: config.guestIsolation ?? before.guestIsolation,
+    guestMacCheck: config.guestMacCheck ?? before.guestMacCheck,
+    firstTakeover: before.firstTakeover,
   };
 }
 
-/** `undefined` where there is none, or none that a runtime could use. */
+/** Call it before the ledger is created and before the conflist is rewritten: both change what would be inherited. */
+export async function storeGuestChecks(
+  path: string,
+  { guestIsolation, guestMacCheck, firstTakeover }: GuardSettings,
+): Promise<void> {
+  const text = `${JSON.stringify({ guestIsolation, guestMacCheck, firstTakeover }, undefined, 2)}\n`;
+  if ((await readBounded(path, MAX_BYTES)) !== text) await replaceFile(path, text, 0o644);
+}
+
+async function readStored(path: string): Promise<GuardSettings | undefined> {
+  const text = await readBounded(path, MAX_BYTES);
+  if (text === undefined) return undefined;
+  const { guestIsolation, guestMacCheck, firstTakeover } = fieldsOf(text);
+  if (
+    (typeof guestIsolation === "boolean" || guestIsolation === "strict") &&
+    typeof guestMacCheck === "boolean"
+  )
+    return { guestIsolation, guestMacCheck, firstTakeover: firstTakeover === true };
+  throw new BrokerError(
+    "invalid-config",
+    `${path} is damaged: it must be JSON with guestIsolation and guestMacCheck`,
+    {
+      hint: "delete the file, then start the broker once with the --guest-isolation and --guest-mac-check that you want",
+    },
+  );
+}
+
+async function inherited({
+  cniConfDir,
+  ledgerPath,
+  nodeMemoryPath,
+}: GuardConfig): Promise<GuardSettings> {
+  const firstTakeover = !existsSync(ledgerPath) && !existsSync(nodeMemoryPath);
+  const plugin = await readBridgePlugin(join(cniConfDir, guestNetwork.fileName));
+  if (plugin === undefined) return { guestIsolation: true, guestMacCheck: true, firstTakeover };
+  const { portIsolation, macspoofchk } = plugin;
+  // Earlier versions wrote `macspoofchk: true` or left it out. False is ours, and means that the broker does the check.
+  const isFromGo = firstTakeover && macspoofchk !== false;
+  const guestIsolation = portIsolation === true && (isFromGo ? "strict" : true);
+  return { guestIsolation, guestMacCheck: macspoofchk !== undefined, firstTakeover };
+}
+
+/** Undefined if the file is missing or damaged. The broker writes it again and reports if it cannot. */
 async function readBridgePlugin(path: string): Promise<Record<string, unknown> | undefined> {
+  const { plugins } = fieldsOf(
+    (await readBounded(path, MAX_CONFLIST_BYTES).catch(() => undefined)) ?? "",
+  );
+  const listed = Array.isArray(plugins) ? (plugins as (Record<string, unknown> | null)[]) : [];
+  return listed.find((plugin) => plugin?.["type"] === "bridge") ?? undefined;
+}
+
+function fieldsOf(text: string): Record<string, unknown> {
   try {
-    const text = await readBounded(path, MAX_CONFLIST_BYTES);
-    const { plugins } = JSON.parse(text ?? "{}") as { plugins?: Record<string, unknown>[] };
-    return plugins?.find(({ type }) => type === "bridge");
+    return { ...(JSON.parse(text) as object) };
   } catch {
-    // A damaged file says nothing; the broker writes it anew and tells when it cannot.
-    return undefined;
+    return {};
   }
 }

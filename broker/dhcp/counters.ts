@@ -18,6 +18,10 @@ export type DropReason =
   | "closed"
   /** The bridge port the guest is behind holds as many addresses as one port may. */
   | "port-limit"
+  /** The MAC belongs to a VM on another port. */
+  | "wrong-port"
+  /** The kernel did not report the request's port. */
+  | "unknown-port"
   /** The ledger or the route failed, or a rapid commit was refused. */
   | "unbound"
   | "reply-too-long"

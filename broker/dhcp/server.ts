@@ -1,9 +1,9 @@
 // The DHCP server as a task: datagrams in, decisions, the ledger's answers, replies out; everything bounded.
 
 import { asError } from "#core/errors.ts";
-import type { Ip } from "#core/address/address.ts";
+import type { Ip, Mac } from "#core/address/address.ts";
 import type { Verb } from "#core/decide/effects.ts";
-import type { BindMode } from "#core/decide/guest.ts";
+import type { BindMode, BindRequest } from "#core/decide/guest.ts";
 import type { Millis } from "#core/time.ts";
 import { Admission } from "./admission.ts";
 import { type DhcpCounters, type DhcpEvent, Tally } from "./counters.ts";
@@ -18,12 +18,47 @@ import { TokenBuckets } from "./token-buckets.ts";
 /** A boot takes two to four packets; a client in a loop gets no further than this. */
 export const PER_GUEST = { burst: 8, perSecond: 2, keys: 16_384 };
 
+export type PortOffer =
+  | ReturnType<GuestLeasing["offer"]>
+  /** The MAC may not use the port. */
+  | { readonly kind: "refused" };
+type OfferQuestion = Pick<BindRequest, "mac" | "guest"> & { readonly requested?: Ip };
+type AddressOfMac = { readonly mac: Mac; readonly ip: Ip };
+
+/** {@link GuestLeasing} with the index of the bridge port on which each request arrived. */
+export interface PortLeasing {
+  readonly offer: (request: OfferQuestion, port?: number) => PortOffer | Promise<PortOffer>;
+  readonly bind: (request: BindRequest, port?: number) => ReturnType<GuestLeasing["bind"]>;
+  readonly release: (request: AddressOfMac, port?: number) => Promise<void>;
+  readonly decline: (request: AddressOfMac, port?: number) => Promise<void>;
+  readonly abandon: (request: { readonly mac: Mac }, port?: number) => void;
+}
+
+/** The request's port. Undefined: it is served without one. `unknown`: it should have one, and is dropped. */
+export type FindPort = (
+  datagram: Uint8Array,
+  request: DhcpRequest,
+) => number | "unknown" | undefined;
+
+interface Arrival {
+  readonly request: DhcpRequest;
+  readonly port: number | undefined;
+}
+
+const OFFER_DROPS = {
+  exhausted: "exhausted",
+  closed: "closed",
+  limited: "port-limit",
+  refused: "wrong-port",
+} as const;
+
 export interface DhcpServerOptions {
   readonly socket: Pick<DhcpSocket, "receive"> & {
     /** `verb` is the request that the reply answers. */
     send(reply: Uint8Array, destination: Destination, verb: Verb): void;
   };
-  readonly leasing: GuestLeasing;
+  readonly leasing: PortLeasing;
+  readonly findPort?: FindPort;
   readonly settings: DhcpSettings;
   readonly now: () => Millis;
   /** From 0 to 1, 1 excluded. */
@@ -55,7 +90,7 @@ class Serving {
   readonly #options: DhcpServerOptions;
   #responder: Responder;
   readonly #buckets = new TokenBuckets(PER_GUEST);
-  readonly #admission = new Admission<DhcpRequest>((request) => this.#attend(request));
+  readonly #admission = new Admission<Arrival>((arrival) => this.#attend(arrival));
 
   constructor(options: DhcpServerOptions) {
     this.#options = options;
@@ -75,7 +110,8 @@ class Serving {
       signal.addEventListener("abort", () => resolve(), { once: true });
     });
     socket.receive(() => this.tally.drop("stopping", now()));
-    for (const { mac } of this.#admission.dismiss()) this.tally.drop("stopping", now(), mac);
+    for (const { request } of this.#admission.dismiss())
+      this.tally.drop("stopping", now(), request.mac);
     await this.#admission.idle();
   }
 
@@ -84,47 +120,47 @@ class Serving {
     const request = readRequest(datagram, source);
     if (typeof request === "string") return this.tally.drop(request, now);
     this.tally.received[request.type] += 1;
+    const port = this.#options.findPort?.(datagram, request);
+    if (port === "unknown") return this.tally.drop("unknown-port", now, request.mac);
     if (!this.#buckets.take(request.mac, now)) return this.tally.drop("rate", now, request.mac);
-    if (!this.#admission.admit(request)) this.tally.drop("busy", now, request.mac);
+    if (!this.#admission.admit({ request, port })) this.tally.drop("busy", now, request.mac);
   }
 
-  #attend(request: DhcpRequest): void {
+  #attend(arrival: Arrival): void {
     const now = this.#options.now();
     try {
-      this.#handle(request, now);
+      this.#handle(arrival, now);
     } catch (thrown) {
-      this.tally.drop("unbound", now, request.mac, asError(thrown).message);
+      this.tally.drop("unbound", now, arrival.request.mac, asError(thrown).message);
     }
   }
 
-  #handle(request: DhcpRequest, now: Millis): void {
+  #handle(arrival: Arrival, now: Millis): void {
+    const { request, port } = arrival;
     const { leasing } = this.#options;
     const { mac } = request;
     const action = this.#responder.actionFor(request);
     switch (action.kind) {
       case "drop":
         return this.tally.drop(action.reason, now, mac);
-      case "offer": {
-        const ip = this.#offer(request, action.requested, now);
-        if (ip !== undefined) this.#send(request, this.#responder.offered(request, ip));
-        return;
-      }
-      case "rapid-commit": {
-        const ip = this.#offer(request, action.requested, now);
-        if (ip !== undefined)
-          this.#begin(request, () => this.#bind(request, "rapid-commit", ip, action.seconds));
-        return;
-      }
+      case "offer":
+        return this.#offer(arrival, action.requested, (ip) =>
+          this.#send(request, this.#responder.offered(request, ip)),
+        );
+      case "rapid-commit":
+        return this.#offer(arrival, action.requested, (ip) =>
+          this.#begin(request, () => this.#bind(arrival, "rapid-commit", ip, action.seconds)),
+        );
       case "bind":
         return this.#begin(request, () =>
-          this.#bind(request, action.mode, action.ip, action.seconds),
+          this.#bind(arrival, action.mode, action.ip, action.seconds),
         );
       case "release":
-        return this.#begin(request, () => leasing.release({ mac, ip: action.ip }));
+        return this.#begin(request, () => leasing.release({ mac, ip: action.ip }, port));
       case "decline":
-        return this.#begin(request, () => leasing.decline({ mac, ip: action.ip }));
+        return this.#begin(request, () => leasing.decline({ mac, ip: action.ip }, port));
       case "abandon":
-        leasing.abandon({ mac });
+        leasing.abandon({ mac }, port);
         return this.tally.drop("other-server", now, mac);
       case "inform":
         if (request.type === "inform") this.#send(request, this.#responder.informed(request));
@@ -134,22 +170,26 @@ class Serving {
     }
   }
 
-  #offer(request: DhcpRequest, requested: Ip | undefined, now: Millis): Ip | undefined {
+  #offer({ request, port }: Arrival, requested: Ip | undefined, offered: (ip: Ip) => void): void {
+    const { leasing, now } = this.#options;
     const { mac } = request;
-    const offer = this.#options.leasing.offer(
-      requested === undefined ? { mac } : { mac, requested },
-    );
-    if (offer.kind === "offer") return offer.ip;
-    this.tally.drop(offer.kind === "limited" ? "port-limit" : offer.kind, now, mac);
-    return undefined;
+    const guest = guestDetails(request);
+    const question = requested === undefined ? { mac } : { mac, requested };
+    const answer = leasing.offer(guest === undefined ? question : { ...question, guest }, port);
+    const settle = (offer: PortOffer): void =>
+      offer.kind === "offer"
+        ? offered(offer.ip)
+        : this.tally.drop(OFFER_DROPS[offer.kind], now(), mac);
+    if (answer instanceof Promise) this.#begin(request, () => answer.then(settle));
+    else settle(answer);
   }
 
-  async #bind(request: DhcpRequest, mode: BindMode, ip: Ip, seconds: number): Promise<void> {
+  async #bind({ request, port }: Arrival, mode: BindMode, ip: Ip, seconds: number): Promise<void> {
     const { leasing, now } = this.#options;
     const { mac } = request;
     const guest = guestDetails(request);
     const bind = { mac, ip, mode, seconds };
-    const outcome = await leasing.bind(guest === undefined ? bind : { ...bind, guest });
+    const outcome = await leasing.bind(guest === undefined ? bind : { ...bind, guest }, port);
     if (outcome.kind === "bound")
       return this.#send(request, this.#responder.bound(request, outcome.ip, outcome.seconds));
     // A DISCOVER is never refused (RFC 2131 4.3.1): the guest asks again and gets another address.

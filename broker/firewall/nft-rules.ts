@@ -58,7 +58,7 @@ export function nftRules(listing: string, skipped: readonly string[]): readonly 
     const key = `${String(rule["family"])} ${String(rule["table"])}`;
     const chain = tables.get(key)?.get(String(rule["chain"]));
     const named = (name: string) => sets.get(`${key} ${name}`);
-    chain?.rules.push(...rulesOf(rule, named));
+    for (const one of rulesOf(rule, named)) chain?.rules.push(one);
   }
   return [...tables].map(([name, chains]) => ({ program: "nft", name, chains }));
 }

@@ -1,179 +1,238 @@
-// Which guests are behind which port of the bridge, as far as they hold an address: what limits and checks of ports go by.
+// Applies the port table and the committed leases to the kernel: set elements, port isolation and forwarding entries.
+// Only ports and MACs that changed are visited.
 
-import type { Ip, Mac } from "#core/address/address.ts";
-import { ipFamily } from "#core/address/address.ts";
+import { type Ip, type Mac, ipFamily } from "#core/address/address.ts";
+import { asError } from "#core/errors.ts";
+import { PortTable } from "#core/guests/port-table.ts";
+import type { ContainerLease, Lease } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
+import { isCocoonVm } from "#core/ledger/vm.ts";
+import type { Millis } from "#core/time.ts";
+import { guardSets } from "#broker/node/guard-rules.ts";
+import type { PortLinks } from "#broker/node/port-kernel.ts";
+import { BridgeLinks, type BridgePort } from "./bridge-links.ts";
+import { CommittedLeases } from "./committed-leases.ts";
+import { ContainerIndex, type NamespaceId } from "./container-index.ts";
+import type { GuardTables } from "./guard-tables.ts";
 import { PortCharges } from "./port-charges.ts";
+import { element, macElements, portElements } from "./port-elements.ts";
+
+/** Former holders that stay blocked. The oldest gives way. */
+const BLOCK_LIMIT = 4_096;
 
 export interface GuestPortsOptions {
+  readonly bridge: string;
   readonly ledger: Ledger;
-  /** Index of the port behind which the bridge saw the MAC last. */
-  readonly portOf: (mac: Mac) => number | undefined;
-  /** Name of a port; `undefined` once it is gone. */
-  readonly nameOf: (port: number) => string | undefined;
-  /** Addresses that guests behind one port may have taken; 0: any number. */
+  readonly links: PortLinks;
+  readonly tables: Pick<GuardTables, "put" | "flush" | "applied">;
+  readonly namespaceId: NamespaceId;
+  readonly now: () => Millis;
+  /** Addresses that one port may take. 0: no limit. */
   readonly limit: number;
-  /** Whether a port has one guest at a time. */
-  readonly oneGuest: boolean;
+  readonly isolation: boolean | "strict";
+  /** Whether rules exempt pods, which must then be known by address and port. */
+  readonly exemptsPods: boolean;
+  /** Called for each changed port. `mac` is set if a running VM with a lease is off the bridge there. */
+  readonly detached: (port: number, mac: Mac | undefined) => void;
+  readonly trouble: (error: Error) => void;
 }
 
-/** Whose a port is behind which somebody asked for an address by DHCP. */
-export type PortClass = "guest" | "container";
-
-/** Leases without a known port that one look asks the bridge about; the rest has its turn in later ones. */
-export const LOOK_LIMIT = 1_024;
-
-/**
- * A MAC is placed when it is first given an address, and stays with its port until it holds none or the port is gone:
- * a frame that another guest sends in its name does not move it. Bounded by the guests that hold an address, and by what
- * {@link GuestPorts.sweep} has not yet cleared away.
- */
 export class GuestPorts {
+  readonly table = new PortTable();
+  readonly leases = new CommittedLeases();
+  readonly links: BridgeLinks;
   readonly charges: PortCharges;
+  readonly containers: ContainerIndex;
+  /** Taps, and other ports that have had a DHCP lease and lead to no container. A port stays here until it is deleted. */
+  readonly vmPorts = new Set<number>();
   readonly #options: GuestPortsOptions;
-  readonly #portOf = new Map<Mac, number>();
-  readonly #macsOf = new Map<number, Set<Mac>>();
-  readonly #classes = new Map<number, PortClass>();
-  /** Requests under way: they count as if they held their address. */
-  readonly #binding = new Map<Mac, number>();
-  #unplaced: Mac[] = [];
+  readonly #containerPorts = new Map<number, readonly ContainerLease[]>();
+  readonly #classifying = new Map<number, Promise<void>>();
+  /** Placed MACs without a lease. */
+  readonly #unbound = new Set<Mac>();
+  /** Static forwarding entries, for ports that do not learn. */
+  readonly #forwarded = new Map<Mac, number>();
+  readonly #blocked = new Set<string>();
 
   constructor(options: GuestPortsOptions) {
     this.#options = options;
-    this.charges = new PortCharges({ ...options, isBinding: (mac) => this.#binding.has(mac) });
+    this.links = new BridgeLinks({ ...options, table: this.table });
+    this.charges = new PortCharges(options);
+    this.containers = new ContainerIndex(options.namespaceId);
   }
 
-  /** Ports that are known to be guests'. */
-  ports(): ReadonlySet<number> {
-    return new Set([...this.#macsOf.keys()].filter((port) => this.#classes.get(port) === "guest"));
+  /** Takes the committed record of an address. */
+  setLease(ip: Ip, lease: Lease | undefined): void {
+    const { tables, exemptsPods } = this.#options;
+    this.leases.set(ip, lease, this.table.changed.macs);
+    this.containers.set(ip, lease);
+    if (!exemptsPods) return;
+    tables.put(ip, isPod(lease) ? [element(guardSets.pods, ip)] : []);
+    if (!isPod(lease)) tables.put(`port of ${ip}`, []);
   }
 
-  /** Whether the port is a container's, in which somebody asked for an address by DHCP. */
-  isContainers(port: number): boolean {
-    return this.#classes.get(port) === "container";
+  /** Puts the MAC on the port after an accepted claim. */
+  place(port: number, mac: Mac): void {
+    if (this.table.macsOn(port).has(mac)) return;
+    this.table.place(port, mac);
+    for (const { ip, owner } of this.leases.of(mac))
+      if (owner?.kind === "guest") this.charges.charge(port, ip, mac);
+    this.#forward(mac);
   }
 
-  /** Ports of which nobody has said yet whose they are. */
-  unclassified(): readonly number[] {
-    return [...this.#macsOf.keys()].filter((port) => !this.#classes.has(port));
+  /** Drops the pair on every port, until the MAC holds that address on a port again. `key` is `MAC . IP`. */
+  block(key: string): void {
+    this.#blocked.add(key);
+    this.#options.tables.put(key, [{ set: guardSets.blocked, key }]);
+    const [oldest] = this.#blocked;
+    if (oldest !== undefined && this.#blocked.size > BLOCK_LIMIT) this.#unblock(oldest);
   }
 
-  /** Holds until nobody who asked by DHCP is behind the port. */
-  classify(port: number, as: PortClass): void {
-    if (this.#macsOf.has(port)) this.#classes.set(port, as);
+  /** Sends everything that changed to the kernel. */
+  sync(): void {
+    const { macs, ports } = this.table.changed;
+    for (const mac of macs) this.#syncMac(mac);
+    macs.clear();
+    for (const port of ports) this.#syncPort(port);
+    ports.clear();
+    this.#options.tables.flush();
   }
 
-  placed(): ReadonlyMap<Mac, number> {
-    return this.#portOf;
+  /** Resolves when the port's guards are in the kernel. */
+  async secured(port: number | undefined): Promise<void> {
+    this.sync();
+    const classifying = port === undefined ? undefined : this.#classifying.get(port);
+    if (classifying !== undefined) await classifying;
+    return this.#options.tables.applied();
   }
 
-  /** The port that the MAC is placed at. */
-  placeOf(mac: Mac): number | undefined {
-    return this.#portOf.get(mac);
-  }
-
-  /** The port through which the MAC's last frame came. */
-  seenAt(mac: Mac): number | undefined {
-    return this.#options.portOf(mac);
-  }
-
-  nameOf(port: number): string {
-    return this.#options.nameOf(port) ?? `with index ${port}`;
-  }
-
-  stands(port: number): boolean {
-    return this.#options.nameOf(port) !== undefined;
-  }
-
-  /** Places the MAC at that port unless it has one. */
-  place(mac: Mac, port: number): void {
-    if (this.#portOf.has(mac)) return;
-    this.#portOf.set(mac, port);
-    const macs = this.#macsOf.get(port);
-    if (macs === undefined) this.#macsOf.set(port, new Set([mac]));
-    else macs.add(mac);
-    for (const { ip } of this.#options.ledger.heldByGuest(mac)) this.charges.charge(port, ip, mac);
-  }
-
-  /** Whether the port is another guest's, where it has one at a time. */
-  isOthers(port: number, mac: Mac): boolean {
-    const macs = this.#macsOf.get(port);
-    if (!this.#options.oneGuest || macs === undefined || macs.has(mac)) return false;
-    for (const other of macs) if (!this.#holds(other)) this.#remove(other);
-    return macs.size > 0;
-  }
-
-  beginBind(mac: Mac): void {
-    this.#binding.set(mac, (this.#binding.get(mac) ?? 0) + 1);
-  }
-
-  endBind(mac: Mac): void {
-    const others = (this.#binding.get(mac) ?? 1) - 1;
-    if (others === 0) this.#binding.delete(mac);
-    else this.#binding.set(mac, others);
-  }
-
-  /** Whether the MAC's container holds an address: that one is the container's own, whatever its port asks for. */
-  isContainer(mac: Mac): boolean {
-    return this.#options.ledger.containersOfMac(mac).length > 0;
-  }
-
-  hasLease(mac: Mac): boolean {
-    return this.#options.ledger.heldByGuest(mac).length > 0;
-  }
-
-  /** IPv4 addresses that are the MAC's: its guest's and its container's. */
-  addressesOf(mac: Mac): readonly Ip[] {
-    const { ledger } = this.#options;
-    return [...ledger.heldByGuest(mac), ...ledger.containersOfMac(mac)]
-      .map((lease) => lease.ip)
-      .filter((ip) => ipFamily(ip) === 4);
-  }
-
-  /** Takes MACs away that hold nothing any more, and those whose port is gone. */
+  /** Forgets the MACs whose offers have lapsed. */
   sweep(): void {
-    const gone = new Set([...this.#macsOf.keys()].filter((port) => !this.stands(port)));
-    for (const [mac, port] of this.#portOf)
-      if (gone.has(port) || !this.#holds(mac)) this.#remove(mac);
-    this.charges.sweep((port) => this.stands(port));
+    for (const mac of this.#unbound) this.table.changed.macs.add(mac);
+    this.sync();
   }
 
-  /** Looks for the ports of guests that hold a lease and have none yet, some at a time; whether any was found. */
-  look(): boolean {
-    if (this.#unplaced.length === 0) this.#unplaced = [...this.unplaced()];
-    let found = false;
-    for (const mac of this.#unplaced.splice(0, LOOK_LIMIT)) {
-      const port = this.#options.portOf(mac);
-      if (port === undefined || this.isOthers(port, mac)) continue;
-      this.place(mac, port);
-      found = true;
+  /** Looks up the CNI leases behind a veth. Returns whether there are any. The caller syncs. */
+  async findContainers({ index, peerNamespace }: BridgePort): Promise<boolean> {
+    const found = peerNamespace === undefined ? [] : await this.containers.behind(peerNamespace);
+    if (found.length === 0) return false;
+    const { tables, ledger, exemptsPods } = this.#options;
+    this.#containerPorts.set(index, found);
+    this.table.changed.ports.add(index);
+    const ifname = this.links.get(index)?.peer?.name;
+    for (const { ip, owner, sequence } of exemptsPods ? found : []) {
+      const lease = ledger.lease(ip);
+      if (owner.ifname !== ifname || lease?.sequence !== sequence || !isPod(lease)) continue;
+      // Rules exempt pods by address, so no other port may send from it.
+      tables.put(`port of ${ip}`, [
+        element(guardSets.leased, ip),
+        element(guardSets.podAddresses, index, ip),
+      ]);
     }
-    return found;
+    return true;
   }
 
-  /** MACs of guests that hold a lease and whose port is not known. */
-  *unplaced(): Generator<Mac> {
-    for (const { state, owner } of this.#options.ledger.leases())
-      if (state === "leased" && owner?.kind === "guest" && !this.#portOf.has(owner.mac))
-        yield owner.mac;
+  #syncMac(mac: Mac): void {
+    const { ledger, tables } = this.#options;
+    const { table } = this;
+    const leases = this.leases.of(mac);
+    const isAsking =
+      leases.length === 0 && (this.charges.isAsking(mac) || ledger.offers.of(mac) !== undefined);
+    const placedAt = table.placement(mac)?.port;
+    if (placedAt !== undefined) table.changed.ports.add(placedAt);
+    if (isAsking) this.#unbound.add(mac);
+    else this.#unbound.delete(mac);
+    if (leases.length === 0 && !isAsking) table.forget(mac);
+    const port = table.presentOn(mac);
+    if (port !== undefined)
+      for (const { ip, owner } of leases) {
+        if (owner?.kind === "guest") this.#classify(port);
+        const lease = this.#blocked.size === 0 ? undefined : ledger.lease(ip);
+        if (lease?.state === "leased" && lease.mac === mac) this.#unblock(`${mac} . ${ip}`);
+      }
+    tables.put(mac, macElements(table, mac, leases));
+    this.#forward(mac);
   }
 
-  #holds(mac: Mac): boolean {
-    return (
-      this.#binding.has(mac) ||
-      this.#options.ledger.offers.of(mac) !== undefined ||
-      this.addressesOf(mac).length > 0
+  #syncPort(port: number): void {
+    const { tables, isolation, links, detached } = this.#options;
+    const link = this.links.get(port);
+    const isOurs = this.links.isOnBridge(link);
+    if (link === undefined) {
+      this.vmPorts.delete(port);
+      this.#containerPorts.delete(port);
+      this.charges.reset(port);
+    } else if (isOurs && link.kind === "tun") this.vmPorts.add(port);
+    const isVm = this.vmPorts.has(port);
+    const role = !isOurs && link?.bridge !== undefined ? "elsewhere" : isVm ? "vm" : "open";
+    const elements = portElements(this.table, port, role);
+    // No port may send with the gateway's MAC.
+    if (port === this.links.bridge?.index)
+      elements.push(element(guardSets.taken, this.links.bridge.mac));
+    tables.put(port, elements);
+    const isCniVm =
+      isolation === "strict" && this.#containerPorts.get(port)?.some(isCocoonVm) === true;
+    if (isOurs && isolation !== false && (isVm || isCniVm) && link?.isolated === false)
+      this.#attempt(() => links.isolate(port));
+    const stranded = isOurs || !this.table.isOccupied(port) ? [] : [...this.table.macsOn(port)];
+    detached(
+      port,
+      stranded.find((mac) => this.leases.of(mac).length > 0),
     );
   }
 
-  #remove(mac: Mac): void {
-    const port = this.#portOf.get(mac);
-    if (port === undefined) return;
-    this.#portOf.delete(mac);
-    const macs = this.#macsOf.get(port);
-    macs?.delete(mac);
-    if (macs?.size !== 0) return;
-    this.#macsOf.delete(port);
-    this.#classes.delete(port);
+  /** A container that also asks by DHCP is neither checked nor isolated. */
+  #classify(port: number): void {
+    const link = this.links.get(port);
+    if (link === undefined || this.vmPorts.has(port) || this.#containerPorts.has(port)) return;
+    if (link.peerNamespace === undefined || !this.containers.mayHave(link.peerNamespace))
+      this.vmPorts.add(port);
+    else if (!this.#classifying.has(port)) {
+      const done = this.findContainers(link).then((isContainer) => {
+        this.#classifying.delete(port);
+        if (!isContainer) this.vmPorts.add(port);
+        this.table.changed.ports.add(port);
+        this.sync();
+      });
+      this.#classifying.set(port, done.catch(this.#options.trouble));
+    }
   }
+
+  /** Without an entry, the bridge copies each frame for the MAC to every port. */
+  #forward(mac: Mac): void {
+    const { links } = this.#options;
+    const link = this.links.get(this.table.presentOn(mac) ?? 0);
+    const wanted = link?.learning === false && this.links.isOnBridge(link) ? link.index : undefined;
+    const before = this.#forwarded.get(mac);
+    if (wanted === before) return;
+    this.#attempt(() => {
+      this.#forwarded.delete(mac);
+      if (before !== undefined) links.forward("delete", before, mac);
+      if (wanted === undefined) return;
+      links.forward("add", wanted, mac);
+      this.#forwarded.set(mac, wanted);
+    });
+  }
+
+  #unblock(key: string): void {
+    if (this.#blocked.delete(key)) this.#options.tables.put(key, []);
+  }
+
+  /** A failure on one port must not stop the changes of the others. */
+  #attempt(change: () => void): void {
+    try {
+      change();
+    } catch (thrown) {
+      this.#options.trouble(asError(thrown));
+    }
+  }
+}
+
+/** Includes the pods that had their address before the broker came. */
+function isPod(lease: Lease | undefined): boolean {
+  if (lease?.state !== "leased" || ipFamily(lease.ip) !== 4) return false;
+  const { owner } = lease;
+  return owner.kind === "found"
+    ? owner.evidence === "namespace"
+    : owner.kind === "container" && !isCocoonVm(lease);
 }

@@ -1,154 +1,245 @@
-// What stands between guests and the ledger: the limit of each port, the filter of their sources, and who is behind which port.
+// Assembles the guards between VMs and the ledger: the port table, its nftables tables, and the reports about both.
 
 import type { Mac } from "#core/address/address.ts";
+import { formatPrefix } from "#core/address/prefix.ts";
+import type { Pool } from "#core/address/range.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
-import type { GuestLeasing } from "#broker/dhcp/leasing-port.ts";
-import type { NodeLinks, NodeTables } from "#broker/node/machine.ts";
-import { SOURCE_TABLE } from "#broker/node/source-table.ts";
+import { type Change, ipOfKey } from "#core/ledger/record.ts";
+import type { NodeBlock } from "#core/space/pool.ts";
+import { type Millis, SECOND } from "#core/time.ts";
+import type { Config } from "#config/load.ts";
+import { type FindPort, PER_GUEST, type PortLeasing } from "#broker/dhcp/server.ts";
+import { createKeeper } from "#broker/keeper.ts";
+import type { VmLeasing } from "#broker/leasing/vm-leasing.ts";
+import { type GuardRules, REQUEST_TABLE } from "#broker/node/guard-rules.ts";
+import type { NodeTables } from "#broker/node/machine.ts";
+import type { PortKernel } from "#broker/node/port-kernel.ts";
+import { type Task, runTasks } from "#broker/task.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
-import type { Task } from "#broker/task.ts";
 import type { ReportTrouble } from "#broker/trouble.ts";
-import type { Config } from "#config/load.ts";
-import { type ContainersBehind, createContainerPorts } from "#broker/node/container-ports.ts";
+import { AdditionalMacs, type MacFile } from "./additional-macs.ts";
+import type { NamespaceId } from "./container-index.ts";
+import { FloodCounts } from "./flood-counts.ts";
+import { guardReports } from "./guard-reports.ts";
+import { GuardTables } from "./guard-tables.ts";
 import { GuestPorts } from "./guest-ports.ts";
-import { createPortFollower } from "./port-follower.ts";
+import { handleLoggedFrame } from "./logged-frames.ts";
+import { portClaims } from "./port-claims.ts";
 import { limitPorts } from "./port-limit.ts";
-import { createRequestLimit } from "./request-limit.ts";
-import { type SourceFilter, createSourceFilter } from "./source-filter.ts";
+import { PortProblems } from "./port-problems.ts";
+import { createPortWatch } from "./port-watch.ts";
+import { RequestPorts } from "./request-ports.ts";
+import { recallPorts, scanPool } from "./running-vms.ts";
 
-const ABOUT = "guest MAC check";
+/** A table that another process changed is repaired within this time. */
+const PERIOD = 10 * SECOND;
 
 export interface GuestSecurityOptions {
-  readonly config: Pick<Config, "bridge" | "dhcpLeasesPerPort"> & {
-    readonly [Check in "guestMacCheck" | "guestIsolation"]: boolean;
+  readonly config: Pick<
+    Config,
+    "bridge" | "dhcpLeasesPerPort" | "dhcpLeaseSeconds" | "dropNodeAccess" | "allowNodePort"
+  > & {
+    readonly guestMacCheck: boolean;
+    readonly guestIsolation: boolean | "strict";
   };
   readonly services: {
     readonly ledger: Ledger;
-    readonly guests: GuestLeasing;
+    readonly vms: VmLeasing;
     readonly trouble: ReportTrouble;
+    readonly onCommit: (action: (changes: readonly Change[]) => void) => void;
   };
   readonly telemetry: Telemetry;
   readonly health: Health;
-  readonly now: () => number;
-  readonly tables: NodeTables;
-  readonly links: Pick<NodeLinks, "observe">;
-  /** Index of the port behind which the bridge saw the MAC last. */
-  readonly portOf: (mac: Mac) => number | undefined;
-  readonly nameOf: (index: number) => string | undefined;
-  readonly indexOf: (name: string) => number | undefined;
-  /** The kernel's number for the namespace at that path. */
-  readonly namespaceId: (path: string) => Promise<number | undefined>;
+  readonly now: () => Millis;
+  readonly blocks: () => readonly NodeBlock[];
+  readonly kernel: PortKernel;
+  readonly nft: Pick<NodeTables, "list" | "write">;
+  readonly macFile: MacFile;
+  readonly namespaceId: NamespaceId;
 }
-export interface GuestSecurity {
-  readonly leasing: GuestLeasing;
-  readonly ports: GuestPorts;
-  readonly containersBehind: ContainersBehind;
-  /** Holds each port to so many requests; `asked` counts those received. */
-  requests(asked: () => number): Task;
-  readonly sources: Task & Pick<SourceFilter, "start" | "touch">;
-  /** Calls back when a port has become a guest's, where that matters to the node's set-up. */
-  onGuest(action: () => void): void;
+
+export interface GuestSecurity extends Task {
+  readonly leasing: PortLeasing;
+  readonly findPort: FindPort;
+  /** Name of the port that has the MAC, last had it, or last refused it. */
+  readonly portOf: (mac: Mac) => string | undefined;
+  /** Name of the port on which the MAC is present, or on which the bridge learned it. */
+  readonly seenOn: (mac: Mac) => string | undefined;
+  /** Call it before DHCP is served. With `takeover`, running VMs keep their addresses of that pool. */
+  start(takeover: Pool | undefined, signal: AbortSignal): Promise<void>;
+  /** The node's blocks may have changed. */
+  touch(): void;
 }
 
 export function createGuestSecurity(options: GuestSecurityOptions): GuestSecurity {
-  const { config, services, telemetry, now } = options;
-  const { guestMacCheck, guestIsolation, dhcpLeasesPerPort } = config;
-  const { ledger, guests } = services;
-  const limit = dhcpLeasesPerPort;
-  const ports = new GuestPorts({ ...options, ledger, limit, oneGuest: guestMacCheck });
-  const containersBehind = createContainerPorts({ ...options, bridge: config.bridge, ledger });
-  let guestFound: () => void = () => undefined;
-
-  /** Neither the filter nor isolation is for containers that ask for an address by DHCP. */
-  async function tellContainersApart(): Promise<void> {
-    const fresh = guestMacCheck || guestIsolation ? ports.unclassified() : [];
-    if (fresh.length === 0) return;
-    const containers = await containersBehind(fresh);
-    for (const port of fresh) ports.classify(port, containers.has(port) ? "container" : "guest");
-    if (guestIsolation) guestFound();
-  }
-  async function placeGuests(): Promise<void> {
-    ports.sweep();
-    ports.look();
-    await tellContainersApart();
-  }
-
-  const filter = guestMacCheck ? filterFor(options, ports, placeGuests) : undefined;
+  const { config, services, telemetry, health, now, kernel, nft, namespaceId } = options;
+  const {
+    bridge,
+    guestMacCheck: macCheck,
+    guestIsolation: isolation,
+    dhcpLeasesPerPort: limit,
+  } = config;
+  const { ledger, vms } = services;
   const emit = telemetry.record.bind(telemetry);
-  const bound = async (mac: Mac): Promise<void> => {
-    await tellContainersApart();
-    await filter?.admit(mac);
-  };
-  const needsPorts = guestMacCheck || guestIsolation || limit > 0;
-  const follower = createPortFollower({
-    tables: options.tables,
-    placeGuests: needsPorts ? placeGuests : async () => undefined,
-    trouble: (error) => services.trouble({ kind: "guest-mac-check" }, error),
+  const trouble = (error: Error): void => services.trouble({ kind: "guest-mac-check" }, error);
+  const exemptsPods = isolation === "strict" || config.dropNodeAccess;
+  let rules = rulesOf(options);
+  const floods = new FloodCounts({ list: () => nft.list(REQUEST_TABLE), now, emit });
+  const tables = new GuardTables({
+    sets: kernel.sets,
+    rules: () => rules,
+    write: (text) => nft.write(text).then(() => floods.reset()),
+    ...guardReports({ rules, listedPorts: config.allowNodePort, health, telemetry, now, trouble }),
   });
+  const nameOf = (port: number): string | undefined => ports.links.get(port)?.name;
+  const problems: PortProblems = new PortProblems({
+    bridge,
+    nameOf,
+    holderOf: (mac) => ports.table.holder(mac),
+    now,
+    emit,
+  });
+  const detached = problems.detached.bind(problems);
+  const { links } = kernel;
+  const ports = new GuestPorts({
+    bridge,
+    ledger,
+    links,
+    tables,
+    namespaceId,
+    now,
+    limit,
+    isolation,
+    exemptsPods,
+    detached,
+    trouble,
+  });
+  const { table } = ports;
+  const additional = new AdditionalMacs(options.macFile);
+  const claim = portClaims({ ports, vms, additional, protectsKnown: macCheck && limit > 0, now });
+  const requests = new RequestPorts(kernel.logs?.requests);
+  const watch = createPortWatch({
+    kernel,
+    ports,
+    findsContainers: exemptsPods,
+    trouble,
+    logged: (frame) =>
+      handleLoggedFrame(frame, {
+        ports,
+        claim,
+        problems,
+        kernel,
+        isGateway: (ip) => rules.gateways.includes(ip),
+        flooded: () => (floods.isDue = true),
+      }),
+  });
+  const saveMacs = (): Promise<void> => additional.save((mac) => vms.isKnown(mac));
+  const upkeep = createKeeper({
+    name: "guard tables",
+    first: PERIOD,
+    period: PERIOD,
+    trouble,
+    async look() {
+      requests.sweep();
+      ports.sweep();
+      await tables.repair();
+      await floods.report();
+      await saveMacs();
+    },
+  });
+  health.warn("dropped frames", () => problems.drops());
+  health.warn("detached ports", () => problems.detachedPorts());
+  vms.usePorts({
+    departed: () => (macCheck && tables.inForce ? table.departed() : []),
+    isPresent: (mac) => table.presentOn(mac) !== undefined,
+    portOf: (mac) => ports.links.arrivalAt(table.presentOn(mac) ?? 0),
+    block(mac, ip) {
+      ports.block(`${mac} . ${ip}`);
+      ports.sync();
+      void tables.repair();
+      return macCheck && tables.inForce;
+    },
+  });
+
+  function portOf(mac: Mac): string | undefined {
+    const absentFrom = table.departed().has(mac) ? undefined : table.placement(mac)?.port;
+    return nameOf(table.holder(mac) ?? problems.portOf(mac) ?? absentFrom ?? 0);
+  }
+
   return {
-    leasing: needsPorts ? limitPorts({ guests, ports, limit, now, emit, bound }) : guests,
-    ports,
-    containersBehind,
-    requests: (asked) => requestLimitFor({ ...options, asked }),
-    sources: filter ?? { ...follower, start: async () => undefined, touch: () => undefined },
-    onGuest(action) {
-      guestFound = action;
+    name: "guest security",
+    leasing: limitPorts({ vms, ports, claim, additional, problems, limit, macCheck }),
+    findPort(datagram, { mac, relay }) {
+      const logged = requests.take(datagram);
+      if (relay !== undefined) return undefined;
+      if (logged !== undefined) return logged;
+      if (kernel.logs === undefined || !tables.inForce) return kernel.learnedPort(mac);
+      // Another process may have removed the rule that logs.
+      void tables.repair();
+      return kernel.learnedPort(mac) ?? "unknown";
+    },
+    portOf,
+    seenOn: (mac) => nameOf(table.presentOn(mac) ?? kernel.learnedPort(mac) ?? 0),
+    async start(pool, signal) {
+      ports.links.readAll();
+      await additional.load().catch(trouble);
+      const answers =
+        pool === undefined
+          ? []
+          : await scanPool(
+              {
+                ports,
+                kernel,
+                pool,
+                limit,
+                limited: ({ port, mac }) => problems.limited(port, mac, limit),
+              },
+              signal,
+            );
+      if (answers.length > 0) await vms.adopt(answers, config.dhcpLeaseSeconds);
+      for (const lease of ledger.leases()) ports.setLease(lease.ip, lease);
+      services.onCommit((changes) => followCommit(ports, changes));
+      recallPorts(ports, kernel, answers, now());
+      ports.sync();
+      await tables.repair();
+    },
+    touch() {
+      rules = rulesOf(options);
+      upkeep.touch();
+    },
+    async run(signal) {
+      await runTasks([watch, upkeep], signal);
+      await saveMacs().catch(trouble);
     },
   };
 }
 
-function requestLimitFor(options: GuestSecurityOptions & { readonly asked: () => number }): Task {
-  const { config, services, telemetry, health } = options;
-  const about = "limit of DHCP requests";
-  return createRequestLimit({
-    ...options,
-    bridge: config.bridge,
-    addresses: config.dhcpLeasesPerPort,
-    emit: telemetry.record.bind(telemetry),
-    stands: () => health.clear(about),
-    trouble(error) {
-      const risk = "one port of the bridge can keep the others from being served by DHCP";
-      health.warn(about, `${risk}: ${error.message}`);
-      services.trouble({ kind: "request-limit" }, error);
-    },
-  });
+/** The set elements of all leases in one commit go to the kernel in one batch. */
+function followCommit(ports: GuestPorts, changes: readonly Change[]): void {
+  for (const change of changes) {
+    const lease =
+      change.op === "put" && change.record.kind === "lease" ? change.record.lease : undefined;
+    const ip = change.op === "delete" ? ipOfKey(change.key) : lease?.ip;
+    if (ip !== undefined) ports.setLease(ip, lease);
+  }
+  ports.sync();
 }
 
-function filterFor(
-  options: GuestSecurityOptions,
-  ports: GuestPorts,
-  placeGuests: () => Promise<void>,
-): SourceFilter {
-  const { config, services, telemetry, health } = options;
-  const { log, metrics } = telemetry;
-  const filter = createSourceFilter({
-    ...options,
+function rulesOf({ config, blocks, kernel: { logs } }: GuestSecurityOptions): GuardRules {
+  const served = blocks().filter(({ subnet }) => subnet.family === 4);
+  const limit = config.dhcpLeasesPerPort;
+  return {
     bridge: config.bridge,
-    ledger: services.ledger,
-    ports,
-    placeGuests,
-    wrote() {
-      health.clear(ABOUT);
-      log.debug({ guests: ports.placed().size }, "guests' sources written");
-    },
-    repaired() {
-      metrics.nodeRepair("nftables");
-      log.warn("the table of guests' sources was put right");
-    },
-    contested() {
-      const message = `somebody else keeps changing the nftables table ${SOURCE_TABLE}; it is put right less often`;
-      health.warn(ABOUT, message);
-      log.warn(message);
-    },
-    trouble(error) {
-      health.warn(ABOUT, `${ABOUT}: ${error.message}`);
-      services.trouble({ kind: "guest-mac-check" }, error);
-    },
-    recovered: () => health.clear(ABOUT),
-  });
-  telemetry.subscribe(({ event }) => {
-    if (event === "lease.released" || event === "lease.bound") filter.touch();
-  });
-  return filter;
+    subnets: served.map(({ subnet }) => formatPrefix(subnet)),
+    gateways: [...new Set(served.map(({ gateway }) => gateway))],
+    macCheck: config.guestMacCheck,
+    strict: config.guestIsolation === "strict",
+    nodePorts: config.dropNodeAccess ? config.allowNodePort : undefined,
+    rate:
+      limit === 0
+        ? undefined
+        : { burst: limit * PER_GUEST.burst, perSecond: limit * PER_GUEST.perSecond },
+    groups: logs && { requests: logs.requests.group, reports: logs.reports.group },
+  };
 }

@@ -7,8 +7,6 @@ export interface PortChargesOptions {
   readonly ledger: Ledger;
   /** Addresses that one port may have taken; 0: any number. */
   readonly limit: number;
-  /** Whether a request of the MAC is on its way to the ledger: its address counts as taken. */
-  readonly isBinding: (mac: Mac) => boolean;
 }
 
 /**
@@ -19,6 +17,10 @@ export interface PortChargesOptions {
 export class PortCharges {
   readonly #options: PortChargesOptions;
   readonly #takenBy = new Map<number, Map<Ip, Mac>>();
+  /** Requests in progress, by MAC. */
+  readonly #asking = new Map<Mac, number>();
+  /** Offers in progress, by port. Each will take an address that is not known yet. */
+  readonly #pending = new Map<number, number>();
 
   constructor(options: PortChargesOptions) {
     this.#options = options;
@@ -28,15 +30,21 @@ export class PortCharges {
     if (this.#options.limit === 0) return;
     const taken = this.#takenBy.get(port);
     if (taken === undefined) this.#takenBy.set(port, new Map([[ip, mac]]));
-    else taken.set(ip, mac);
+    // A request for an address that another MAC of the port took must not cancel that charge.
+    else if (this.isOwn(mac, ip) || !this.#counts(ip, taken.get(ip))) taken.set(ip, mac);
+  }
+
+  #counts(ip: Ip, mac: Mac | undefined): boolean {
+    return mac !== undefined && (this.isAsking(mac) || this.isOwn(mac, ip));
   }
 
   /** Whether the port may take no further address. */
   isFull(port: number): boolean {
-    const { limit, isBinding } = this.#options;
+    if (this.#options.limit === 0) return false;
+    const limit = this.#options.limit - (this.#pending.get(port) ?? 0);
     const taken = this.#takenBy.get(port);
-    if (taken === undefined || taken.size < limit) return false;
-    for (const [ip, mac] of taken) if (!isBinding(mac) && !this.isOwn(mac, ip)) taken.delete(ip);
+    if (taken === undefined || taken.size < limit) return limit <= 0;
+    for (const [ip, mac] of taken) if (!this.#counts(ip, mac)) taken.delete(ip);
     return taken.size >= limit;
   }
 
@@ -56,8 +64,24 @@ export class PortCharges {
     );
   }
 
-  /** Forgets ports that are gone. */
-  sweep(stands: (port: number) => boolean): void {
-    for (const port of this.#takenBy.keys()) if (!stands(port)) this.#takenBy.delete(port);
+  /** Counts a request as begun (1) or ended (-1). With `port`, the request takes one address of that port meanwhile. */
+  track(step: 1 | -1, mac: Mac, port?: number): void {
+    addCount(this.#asking, mac, step);
+    if (port !== undefined) addCount(this.#pending, port, step);
   }
+
+  isAsking(mac: Mac): boolean {
+    return this.#asking.has(mac);
+  }
+
+  /** The port is gone, or has a new VM. */
+  reset(port: number): void {
+    this.#takenBy.delete(port);
+  }
+}
+
+function addCount<Key>(counts: Map<Key, number>, key: Key, step: number): void {
+  const count = (counts.get(key) ?? 0) + step;
+  if (count === 0) counts.delete(key);
+  else counts.set(key, count);
 }

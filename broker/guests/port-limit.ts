@@ -1,104 +1,119 @@
-// Guests' requests, held against their port of the bridge: how many addresses one port may have, and who speaks for whom.
+// Checks each DHCP request against the port on which it arrived, before the ledger sees it: whose MAC it is, and the port's limit.
 
-import { asError } from "#core/errors.ts";
 import type { Mac } from "#core/address/address.ts";
-import type { BusinessEvent } from "#core/events.ts";
-import type { Millis } from "#core/time.ts";
 import type { BindRequest } from "#core/decide/guest.ts";
-import type { GuestLeasing } from "#broker/dhcp/leasing-port.ts";
-import { TokenBuckets } from "#broker/dhcp/token-buckets.ts";
+import type { PortLeasing, PortOffer } from "#broker/dhcp/server.ts";
+import type { ArrivalPort, VmLeasing } from "#broker/leasing/vm-leasing.ts";
+import type { AdditionalMacs } from "./additional-macs.ts";
 import type { GuestPorts } from "./guest-ports.ts";
-
-/** One event for a port and cause in a minute. */
-const EVENTS = { burst: 1, perSecond: 1 / 60, keys: 1_024 };
+import type { ClaimPort } from "./port-claims.ts";
+import type { PortProblems } from "./port-problems.ts";
 
 export interface PortLimitOptions {
-  readonly guests: GuestLeasing;
+  readonly vms: Pick<VmLeasing, "offer" | "bind" | "release" | "decline" | "abandon">;
   readonly ports: GuestPorts;
-  /** Addresses that one port may have taken; for the event. */
+  readonly claim: ClaimPort;
+  readonly additional: Pick<AdditionalMacs, "note">;
+  readonly problems: Pick<PortProblems, "dropped" | "limited" | "spoofed" | "served">;
+  /** Addresses that one port may take. 0: a port may lead to any number of VMs. */
   readonly limit: number;
-  readonly now: () => Millis;
-  readonly emit: (event: BusinessEvent) => void;
-  /** After a lease was bound and before it is acknowledged; a rejection keeps the acknowledgement back. */
-  readonly bound: (mac: Mac) => Promise<void>;
+  readonly macCheck: boolean;
+}
+
+interface Admitted {
+  readonly port?: ArrivalPort | undefined;
+  readonly additional?: boolean;
 }
 
 export function limitPorts({
-  guests,
+  vms,
   ports,
+  claim,
+  additional,
+  problems,
   limit,
-  now,
-  emit,
-  bound,
-}: PortLimitOptions): GuestLeasing {
-  const { charges } = ports;
-  const told = new TokenBuckets(EVENTS);
-  const tell = (port: number, event: BusinessEvent): void => {
-    if (told.take(`${event.event} ${port}`, now())) emit(event);
-  };
-  /** The guest's port, or `full` when that may not have this guest, or not the `further` address that it asks for. */
-  const admit = (mac: Mac, further: boolean): number | "full" | undefined => {
-    if (ports.isContainer(mac)) return undefined;
-    const port = ports.placeOf(mac) ?? ports.seenAt(mac);
-    if (port === undefined) return undefined;
-    // A lease from before the start is the guest's, whoever else came since.
-    const isOthers = ports.isOthers(port, mac) && !ports.hasLease(mac);
-    if (!isOthers && !(further && charges.isFull(port))) return port;
-    const most = isOthers ? 1 : limit;
-    tell(port, { event: "dhcp.limited", mac, port: ports.nameOf(port), limit: most });
-    return "full";
-  };
-  /** Whether the request, if it is granted, takes a further address. Who has a lease moves by a new choice alone. */
+  macCheck,
+}: PortLimitOptions): PortLeasing {
+  const { table, charges, links, leases } = ports;
+
+  /** `further`: the request would take one more address. A relayed request has no port. */
+  function admit(
+    port: number | undefined,
+    mac: Mac,
+    further: boolean,
+  ): Admitted | "refused" | "limited" {
+    if (port === undefined) return macCheck && table.presentOn(mac) !== undefined ? "refused" : {};
+    const verdict = claim(port, mac);
+    if (verdict.kind === "refused" && macCheck) {
+      if (verdict.reason !== "no-port") problems.dropped({ port, mac, reason: verdict.reason });
+      return "refused";
+    }
+    const isContainer = leases.of(mac).some(({ attachment }) => attachment !== undefined);
+    if (further && !isContainer && charges.isFull(port)) {
+      problems.limited(port, mac, limit);
+      return "limited";
+    }
+    if (verdict.kind !== "refused") ports.place(port, mac);
+    return { port: links.arrivalAt(port), additional: verdict.kind !== "first" && limit > 0 };
+  }
+
+  /** A guest with a lease moves to another address only by selecting it. */
   const takesFurther = ({ mac, ip, mode }: BindRequest): boolean =>
-    !charges.isOwn(mac, ip) && (mode === "selecting" || !ports.hasLease(mac));
-  /** Whether the MAC's last frame came through another port than the guest's, while that one still stands. */
-  const isSpoofed = (mac: Mac, message: "release" | "decline"): boolean => {
-    const own = ports.placeOf(mac);
-    if (own === undefined) return false;
-    const seen = ports.seenAt(mac);
-    if (seen === undefined || seen === own || !ports.stands(own)) return false;
-    tell(seen, { event: "dhcp.spoofed", mac, port: ports.nameOf(seen), message });
-    return true;
-  };
+    !charges.isOwn(mac, ip) && (mode === "selecting" || leases.of(mac).length === 0);
+
+  const isOwn = (port: number | undefined, mac: Mac): boolean =>
+    port === undefined ? table.placement(mac) === undefined : claim(port, mac).kind !== "refused";
+
+  const giveUp =
+    (message: "release" | "decline"): PortLeasing["release"] =>
+    async (request, port) => {
+      if (isOwn(port, request.mac)) await vms[message](request);
+      else problems.spoofed(port, request.mac, message);
+    };
+
   return {
-    offer(request) {
+    offer(request, port) {
       const { mac } = request;
-      const port = admit(mac, !charges.hasOwn(mac));
-      if (port === "full") return { kind: "limited" };
-      const outcome = guests.offer(request);
-      if (port !== undefined && outcome.kind === "offer") {
-        ports.place(mac, port);
-        charges.charge(port, outcome.ip, mac);
-      }
-      return outcome;
+      const further = !charges.hasOwn(mac);
+      const admitted = admit(port, mac, further);
+      if (typeof admitted === "string") return { kind: admitted };
+      const charge = (answer: PortOffer): PortOffer => {
+        if (port !== undefined && answer.kind === "offer") charges.charge(port, answer.ip, mac);
+        if (port !== undefined && answer.kind === "limited")
+          problems.dropped({ port, mac, reason: "pool-reserve" });
+        return answer;
+      };
+      const answer = vms.offer({ ...request, ...admitted });
+      if (!(answer instanceof Promise)) return charge(answer);
+      const pendingAt = further ? port : undefined;
+      charges.track(1, mac, pendingAt);
+      return answer.then(charge).finally(() => charges.track(-1, mac, pendingAt));
     },
-    async bind(request) {
-      const { mac } = request;
-      const port = admit(mac, takesFurther(request));
-      if (port === "full")
-        return { kind: "silent", reason: "its port of the bridge has all the addresses it may" };
-      ports.beginBind(mac);
-      if (port !== undefined) {
-        ports.place(mac, port);
-        charges.charge(port, request.ip, mac);
-      }
+    async bind(request, port) {
+      const { mac, ip } = request;
+      const admitted = admit(port, mac, takesFurther(request));
+      if (admitted === "refused")
+        return { kind: "silent", reason: "the MAC may not use this port" };
+      if (admitted === "limited")
+        return { kind: "silent", reason: "the port has reached dhcp.leasesPerPort" };
+      charges.track(1, mac);
+      if (port !== undefined) charges.charge(port, ip, mac);
       try {
-        const outcome = await guests.bind(request);
-        if (outcome.kind === "bound") await bound(mac);
+        const outcome = await vms.bind({ ...request, ...admitted });
+        if (outcome.kind !== "bound") return outcome;
+        if (port !== undefined) charges.charge(port, ip, mac);
+        await ports.secured(port);
+        if (port !== undefined) problems.served(port, mac);
+        if (macCheck && limit > 0) additional.note(mac, table.placement(mac)?.first ?? mac);
         return outcome;
-      } catch (thrown) {
-        return {
-          kind: "silent",
-          reason: asError(thrown).message,
-        };
       } finally {
-        ports.endBind(mac);
+        charges.track(-1, mac);
       }
     },
-    release: (request) =>
-      isSpoofed(request.mac, "release") ? Promise.resolve() : guests.release(request),
-    decline: (request) =>
-      isSpoofed(request.mac, "decline") ? Promise.resolve() : guests.decline(request),
-    abandon: (request) => guests.abandon(request),
+    release: giveUp("release"),
+    decline: giveUp("decline"),
+    abandon(request, port) {
+      if ((table.presentOn(request.mac) ?? port) === port) vms.abandon(request);
+    },
   };
 }

@@ -6,8 +6,7 @@ import type { Clock } from "#core/ports.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
 import { type OtherServer, otherServer, probe } from "#broker/dhcp/rogue.ts";
 import type { ReplyTap } from "#broker/dhcp/socket-port.ts";
-import type { GuestPorts } from "./guest-ports.ts";
-import type { Health } from "#broker/telemetry/health.ts";
+import type { Health, ProblemReport } from "#broker/telemetry/health.ts";
 import type { Task } from "#broker/task.ts";
 import { createKeeper } from "#broker/keeper.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
@@ -93,25 +92,29 @@ export function rogueWatchOf(options: {
   readonly clock: Clock;
   readonly telemetry: Pick<Telemetry, "record">;
   readonly health: Pick<Health, "warn" | "clear">;
-  readonly ports: Pick<GuestPorts, "seenAt" | "nameOf">;
+  readonly seenOn: (mac: Mac) => string | undefined;
   readonly trouble: ReportTrouble;
 }): RogueWatch {
-  const { tap, clock, telemetry, health, ports, trouble } = options;
-  const about = ({ mac, server }: RogueServer) => `DHCP server ${server} ${mac}`;
-  return createRogueWatch({
+  const { tap, clock, telemetry, health, seenOn, trouble } = options;
+  const report = (): void =>
+    health.warn("other DHCP servers", () => watch.servers().map(describeRogue));
+  const watch: RogueWatch = createRogueWatch({
     tap,
     now: () => clock.now(),
     random: Math.random,
-    portOf(mac) {
-      const port = ports.seenAt(mac);
-      return port === undefined ? "unknown" : ports.nameOf(port);
-    },
+    portOf: (mac) => seenOn(mac) ?? "unknown",
     emit: (event) => telemetry.record(event),
-    found: (server) => health.warn(about(server), describeRogue(server)),
-    gone: (server) => health.clear(about(server)),
+    found: report,
+    gone: report,
     trouble,
   });
+  return watch;
 }
 
-const describeRogue = ({ mac, server, port }: RogueServer): string =>
-  `another DHCP server answers on the bridge: ${server} (${mac}, port ${port}); guests may get addresses from it that are not routed. End it, or take that port off the bridge`;
+const describeRogue = ({ mac, server, port }: RogueServer): ProblemReport => ({
+  what: `another DHCP server answers on the bridge: ${server} (${mac}, port ${port})`,
+  why: "VMs may get addresses from it that are not routed",
+  next: "stop that server, or take its port off the bridge",
+  port,
+  mac,
+});

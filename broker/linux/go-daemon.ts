@@ -30,7 +30,7 @@ export function refuseBesideGoDaemon(stateFolder: string): void {
   throw new BrokerError(
     "already-running",
     `the Go version of cocoon-net (process ${pid}) serves this node: it holds ${PID_FILE}`,
-    { hint: "stop it first; docs/go-version.md says how to change from one to the other" },
+    { hint: "stop it first; docs/from-go.md says how to change from one to the other" },
   );
 }
 
@@ -46,7 +46,7 @@ export function takePidFile(
   try {
     // Another node's: its daemon goes on.
     if (livingGoDaemon() === undefined) {
-      writeFileSync(PID_FILE, String(process.pid));
+      writeFileSync(PID_FILE, String(process.pid), { mode: MODE });
       // Whatever the process's umask is.
       chmodSync(PID_FILE, MODE);
     }

@@ -12,7 +12,6 @@ import {
   deleteLink,
   everyAddress,
   everyLink,
-  isolatePort,
   readAddress,
   readLink,
   setAlias,
@@ -34,8 +33,7 @@ export interface Links {
     setting: { readonly mac: Mac; readonly mtu: number; readonly alias: string },
   ): Promise<void>;
   deleteLink(name: string): Promise<void>;
-  /** `isolated` is for bridge ports only. */
-  setLink(name: string, setting: LinkSetting & { readonly isolated?: boolean }): Promise<void>;
+  setLink(name: string, setting: LinkSetting): Promise<void>;
   changeAddress(op: "add" | "delete", name: string, ip: Ip, length: number): Promise<void>;
 }
 
@@ -44,10 +42,8 @@ export function openLinks(netlink: Netlink): Links {
     async observe() {
       const links = await netlink.dump(messageType.getLink, everyLink(), readLink);
       const addresses = await netlink.dump(messageType.getAddress, everyAddress(), readAddress);
-      return links.map((link) => ({
-        ...link,
-        addresses: addresses.filter((address) => address.link === link.index),
-      }));
+      const byLink = Map.groupBy(addresses, (address) => address.link);
+      return links.map((link) => ({ ...link, addresses: byLink.get(link.index) ?? [] }));
     },
     async createBridge(name, { mac, mtu, alias }) {
       const requests = [createBridge(name, mac), setAlias(name, alias)];
@@ -59,11 +55,7 @@ export function openLinks(netlink: Netlink): Links {
       const index = interfaceIndex(name);
       if (index !== undefined) await make(netlink, deleteLink(name, index), [errno.noDevice]);
     },
-    async setLink(name, { isolated, ...setting }) {
-      const index = indexOf(name);
-      if (isolated !== undefined) await make(netlink, isolatePort(name, index, isolated));
-      if (Object.keys(setting).length > 0) await make(netlink, setLink(name, index, setting));
-    },
+    setLink: async (name, setting) => make(netlink, setLink(name, indexOf(name), setting)),
     async changeAddress(op, name, ip, length) {
       const fine = op === "delete" ? [errno.noAddress, errno.noDevice] : [errno.exists];
       await make(netlink, changeAddress(op, indexOf(name), ip, length), fine);

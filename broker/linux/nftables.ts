@@ -4,14 +4,12 @@ import { BrokerError, hasCode } from "#core/errors.ts";
 import type { NodeTables } from "#broker/node/machine.ts";
 import { runCommand } from "./command.ts";
 
-const FAMILY = "bridge";
-
 /** Throws `system-failure` with a remedy where nft is not installed and was asked for more than what stands. */
 export function openTables(): NodeTables {
   return {
-    async list(table) {
+    async list({ family, table }) {
       try {
-        return await runCommand("nft", ["-j", "list", "table", FAMILY, table]);
+        return await runCommand("nft", ["-j", "list", "table", family, table]);
       } catch (thrown) {
         if (thrown instanceof BrokerError && (isMissing(thrown) || isAbsent(thrown)))
           return undefined;
@@ -23,18 +21,14 @@ export function openTables(): NodeTables {
         await runCommand("nft", ["-f", "-"], text);
       } catch (thrown) {
         if (!(thrown instanceof BrokerError) || !isMissing(thrown)) throw thrown;
-        throw new BrokerError(
-          "system-failure",
-          "nft is not installed: what guests' ports send is not checked",
-          {
-            cause: thrown,
-            hint: "apt-get install nftables, or do without by --guest-mac-check=false",
-          },
-        );
+        throw new BrokerError("system-failure", "nft is not installed", {
+          cause: thrown,
+          hint: "apt-get install nftables",
+        });
       }
     },
-    async remove(table) {
-      await runCommand("nft", ["delete", "table", FAMILY, table]);
+    async remove({ family, table }) {
+      await runCommand("nft", ["delete", "table", family, table]);
     },
   };
 }

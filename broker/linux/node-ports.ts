@@ -27,11 +27,12 @@ export function openNodePorts(netlink: Netlink, memoryPath: string, health?: War
 }
 
 /** The same for whoever looks again and again: what the kernel tells of is read again only when it did. */
-export function rememberNodePorts(ports: NodePorts): NodePorts & Disposable {
+export function rememberNodePorts(ports: NodePorts, setsPort?: number): NodePorts & Disposable {
   using undo = new DisposableStack();
   const links = undo.use(countChanges({ protocol: protocol.route, groups: LINKS }));
-  const rules = undo.use(countChanges({ protocol: protocol.netfilter, groups: NFTABLES }));
-  const listings = new Map<string, () => Promise<string | undefined>>();
+  const rules = undo.use(
+    countChanges({ protocol: protocol.netfilter, groups: NFTABLES }, setsPort),
+  );
   const held = undo.move();
   return {
     ...ports,
@@ -43,16 +44,6 @@ export function rememberNodePorts(ports: NodePorts): NodePorts & Disposable {
         () => (legacyTables() === "" ? rules.count() : undefined),
         () => ports.firewall.observe(),
       ),
-    },
-    tables: {
-      ...ports.tables,
-      list(table, counters) {
-        if (counters === "new") return ports.tables.list(table);
-        const list =
-          listings.get(table) ?? untilChanged(rules.count, () => ports.tables.list(table));
-        listings.set(table, list);
-        return list();
-      },
     },
     [Symbol.dispose]: () => held.dispose(),
   };

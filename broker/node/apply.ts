@@ -118,7 +118,6 @@ async function look(
       keptMac: takenOver?.mac,
       sysctl,
       ...(rules === undefined ? {} : { rules }),
-      ...(ports.guestPorts === undefined ? {} : { guestPorts: ports.guestPorts() }),
     }),
     before: {
       ...(bridge.kind === "adoptable" ? { takenOver: asFound(bridge.link) } : {}),

@@ -32,8 +32,8 @@ export interface NodeNetwork {
   readonly dropCidrs: readonly Prefix[];
   /** Drops forwarded traffic from the bridge to the node's own subnet. */
   readonly dropInternalAccess: boolean;
-  /** Guests' ports cannot talk to one another below the router. */
-  readonly guestIsolation: boolean;
+  /** Guests' ports cannot talk to one another below the router; `strict`: nor through it. */
+  readonly guestIsolation: boolean | "strict";
   readonly manageIptables: boolean;
 }
 
@@ -59,7 +59,6 @@ export interface DesiredNode {
   readonly gateways: readonly { readonly ip: Ip; readonly length: number }[];
   /** Interfaces that are up and carry no IPv4 address. */
   readonly bareNics: readonly string[];
-  readonly isolateGuests: boolean;
   /** Set before the bridge is up: what a guest sends configures nothing on the node. */
   readonly bridgeSysctls: readonly DesiredSysctl[];
   readonly sysctls: readonly DesiredSysctl[];
@@ -83,7 +82,6 @@ export function desiredNode(network: NodeNetwork): DesiredNode {
     bridge: { name: bridge, mac: bridgeMac(gateway), mtu },
     gateways: blocksOf(network).map(gatewayIn),
     bareNics: network.secondaryNics,
-    isolateGuests: network.guestIsolation,
     bridgeSysctls: bridgeSysctlsOf(bridge),
     sysctls: sysctlsOf(network),
     chains: network.manageIptables && network.subnet.family === 4 ? chainsOf(network) : [],
@@ -152,7 +150,8 @@ function sysctlsOf(network: NodeNetwork): readonly DesiredSysctl[] {
     exactly(forwardingKey(bridge), 1),
     ...(refusesIpv6 ? [exactly(`net/ipv6/conf/${bridge}/disable_ipv6`, 1)] : []),
     ...[...nics].map((nic) => exactly(`net/ipv4/conf/${nic}/rp_filter`, 0)),
-    ...(guestIsolation ? isolationSysctls(bridge) : []),
+    ...(guestIsolation === true ? isolationSysctls(bridge) : []),
+    ...(guestIsolation === "strict" ? [exactly(`net/ipv4/conf/${bridge}/proxy_arp_pvlan`, 0)] : []),
     // A guest takes its whole subnet for its neighbours: the bridge answers for those that are elsewhere.
     ...(sharedSubnets(network).length > 0 ? [exactly(`net/ipv4/conf/${bridge}/proxy_arp`, 1)] : []),
     ...[`ipv${ipFamily(network.gateway)}`].flatMap((family) =>

@@ -20,8 +20,6 @@ export interface ObservedNode {
   readonly sysctl: (key: string) => string | undefined;
   /** Absent when no chain is desired. */
   readonly rules?: NodeRules;
-  /** Indexes of the ports behind which guests hold addresses. */
-  readonly guestPorts?: ReadonlySet<number>;
 }
 
 /**
@@ -32,7 +30,6 @@ export function diffNode(desired: DesiredNode, observed: ObservedNode): readonly
   return [
     ...bridgeSteps(desired, observed),
     ...nicSteps(desired, observed.links),
-    ...isolationSteps(desired, observed),
     ...ruleSteps(desired, observed.rules),
     ...desired.sysctls.flatMap((sysctl) => sysctlSteps(sysctl, observed)),
   ];
@@ -125,17 +122,6 @@ function nicSteps({ bareNics }: DesiredNode, links: readonly NodeLink[]): readon
         .filter((address) => ipFamily(address.ip) === 4)
         .map(({ ip, length }): NodeStep => ({ step: "delete-address", name, ip, length })),
     ]);
-}
-
-/** Guests' ports are the tap devices, and those behind which a guest holds an address by DHCP. */
-function isolationSteps(desired: DesiredNode, observed: ObservedNode): readonly NodeStep[] {
-  if (!desired.isolateGuests || observed.bridge.kind === "absent") return [];
-  const { index } = observed.bridge.link;
-  const isGuest = (link: NodeLink) =>
-    link.kind === "tun" || observed.guestPorts?.has(link.index) === true;
-  return observed.links
-    .filter((link) => link.master === index && isGuest(link) && !link.isolated)
-    .map(({ name }): NodeStep => ({ step: "set-link", name, isolated: true }));
 }
 
 /** There wherever the kernel has IPv6. */

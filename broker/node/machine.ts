@@ -1,6 +1,7 @@
 // What node set-up needs of the machine: narrow ports, so that deciding and doing stay apart.
 
 import type { Ip, Mac } from "#core/address/address.ts";
+import type { TableName } from "./port-kernel.ts";
 
 export interface NodeAddress {
   readonly ip: Ip;
@@ -22,7 +23,6 @@ export interface NodeLink {
   readonly alias: string;
   /** Number of the namespace that a veth's other end is in; absent where that is ours. */
   readonly peerNamespace?: number;
-  readonly isolated: boolean;
   readonly addresses: readonly NodeAddress[];
 }
 
@@ -40,7 +40,6 @@ export interface NodeLinks {
       readonly mtu?: number;
       /** A bridge whose MAC was set keeps it, whatever ports join. */
       readonly mac?: Mac;
-      readonly isolated?: boolean;
     },
   ): Promise<void>;
   changeAddress(op: "add" | "delete", name: string, ip: Ip, length: number): Promise<void>;
@@ -66,16 +65,13 @@ export interface NodeFirewall {
   dropEmpty(table: NodeTable): Promise<void>;
 }
 
-/** Tables of nftables' family bridge. */
+/** Tables of nftables. */
 export interface NodeTables {
-  /**
-   * What `nft -j` lists of the table; undefined where there is none, or no nft. Counters may be old unless they are asked for:
-   * the kernel tells nobody of them.
-   */
-  list(table: string, counters?: "new"): Promise<string | undefined>;
+  /** What `nft -j` lists of the table; undefined where there is none, or no nft. */
+  list(table: TableName): Promise<string | undefined>;
   /** Text for `nft -f -`: made as one transaction. */
   write(text: string): Promise<void>;
-  remove(table: string): Promise<void>;
+  remove(table: TableName): Promise<void>;
 }
 
 /** An existing bridge that became ours, as it was. */
@@ -103,6 +99,4 @@ export interface NodePorts {
   readonly firewall: NodeFirewall;
   readonly tables: NodeTables;
   readonly memory: NodeMemoryFile;
-  /** Ports behind which guests hold addresses, by index: guests' ports beside the taps. */
-  readonly guestPorts?: () => ReadonlySet<number>;
 }

@@ -17,7 +17,6 @@ export type NodeStep =
       readonly up?: boolean;
       readonly mtu?: number;
       readonly mac?: Mac;
-      readonly isolated?: boolean;
     }
   | {
       readonly step: "add-address" | "delete-address";
@@ -79,12 +78,11 @@ export function describeStep(step: NodeStep): string {
     case "create-bridge":
       return `make the bridge ${step.name} (mtu ${step.mtu}, mac ${step.mac})`;
     case "set-link": {
-      const { up, mtu, mac, isolated } = step;
+      const { up, mtu, mac } = step;
       const parts = [
         ...(up === undefined ? [] : [up ? "up" : "down"]),
         ...(mtu === undefined ? [] : [`mtu ${mtu}`]),
         ...(mac === undefined ? [] : [`mac ${mac}`]),
-        ...(isolated === undefined ? [] : [isolated ? "isolated" : "not isolated"]),
       ];
       return `set ${step.name} ${parts.join(", ")}`;
     }

@@ -24,7 +24,7 @@ export interface TakeoverQuestion {
   readonly takenOver?: number;
 }
 
-/** Ours to take: its one address of the gateway's family is our gateway, or it has neither address nor port. */
+/** Ours to take: it has our gateway, or neither address nor port. Another network's address beside ours is left alone. */
 export function judgeBridge(question: TakeoverQuestion): Takeover {
   const { links, bridge, gateway, gateways = [], takenOver } = question;
   const link = links.find((candidate) => candidate.name === bridge);
@@ -39,9 +39,9 @@ export function judgeBridge(question: TakeoverQuestion): Takeover {
   const strangers = rivals.filter(
     ({ ours, ip }) => !ours && ip !== gateway && !gateways.includes(ip),
   );
-  if (link.kind === "bridge" && strangers.length === 0) {
+  if (link.kind === "bridge") {
     if (link.alias === BRIDGE_ALIAS || link.index === takenOver) return { kind: "ours", link };
-    if (rivals.length > 0) return { kind: "adoptable", link };
+    if (rivals.length > strangers.length) return { kind: "adoptable", link };
     if (addresses.length === 0 && ports.length === 0) return { kind: "adoptable", link };
   }
   return { kind: "foreign", error: foreignBridge(link, addresses, ports) };

@@ -6,8 +6,7 @@ import type { NodeProblem } from "./apply.ts";
 import { BRIDGE_ALIAS, type NodeNetwork, desiredNode, forwardingKey } from "./desired.ts";
 import { readChain, removalText } from "./firewall-text.ts";
 import type { NodeLink, NodePorts } from "./machine.ts";
-import { REQUEST_TABLE } from "./request-table.ts";
-import { SOURCE_TABLE } from "./source-table.ts";
+import { GUARD_TABLES } from "./guard-rules.ts";
 
 export interface TeardownReport {
   readonly removed: readonly string[];
@@ -104,9 +103,9 @@ async function ruleRemovals(
 
 async function tableRemovals({ tables }: NodePorts): Promise<readonly Removal[]> {
   const removals: Removal[] = [];
-  for (const table of [REQUEST_TABLE, SOURCE_TABLE]) {
+  for (const table of GUARD_TABLES) {
     if ((await tables.list(table)) === undefined) continue;
-    const item = `remove the table ${table} of nftables' bridge family`;
+    const item = `remove the table ${table.table} of nftables' ${table.family} family`;
     removals.push({ item, make: () => tables.remove(table) });
   }
   return removals;

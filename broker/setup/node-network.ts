@@ -26,7 +26,7 @@ export function nodeNetworkOf(file: PoolFile, config: Config, mtu: number): Node
     noMasqueradeCidrs: [...vpcCidrsOf(file), ...prefixes(config.noMasqueradeCidr)],
     dropCidrs: prefixes(file.dropCIDRs),
     dropInternalAccess: file.dropInternalAccess,
-    guestIsolation: config.guestIsolation === true,
+    guestIsolation: config.guestIsolation ?? false,
     manageIptables: managesIptables(file, config),
   };
 }

@@ -19,6 +19,18 @@ export function checkNft(
   return warning(check, `${missing}: ${risk}`, "apt-get install nftables");
 }
 
+/** A problem only if the check was asked for by name. */
+export function checkGuestMacs(
+  { nft }: MachineFacts,
+  { guestMacCheck }: Pick<Config, "guestMacCheck">,
+): Finding {
+  const check = "guest mac check";
+  if (guestMacCheck === false) return ok(check, "is off");
+  if (nft) return ok(check, "nft is installed");
+  const remedy = "apt-get install nftables, or set --guest-mac-check=false";
+  return (guestMacCheck === true ? problem : warning)(check, "nft is not installed", remedy);
+}
+
 /** A firewall that somebody set up may be wanted so: without DHCP nothing works, the rest is told. */
 export function checkOtherFirewalls({ firewallDrops: drops }: MachineFacts): readonly Finding[] {
   const check = "other firewalls";

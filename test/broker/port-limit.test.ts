@@ -9,6 +9,8 @@ import { deleteLease, putLease } from "#core/ledger/record.ts";
 import type { GuestLeasing } from "#broker/dhcp/leasing-port.ts";
 import { leaseAt } from "#test/stores/lease-at.ts";
 import { GuestPorts } from "#broker/guests/guest-ports.ts";
+import { portClaims } from "#broker/guests/port-claims.ts";
+import { PortProblems } from "#broker/guests/port-problems.ts";
 import { limitPorts } from "#broker/guests/port-limit.ts";
 
 const mac = (number: number): Mac =>
@@ -16,25 +18,46 @@ const mac = (number: number): Mac =>
 const address = (number: number) => ip(`10.9.0.${number + 2}`);
 
 /** Guests that get whatever they ask for, each its own address, unless the port's limit says no. */
-function machine(
-  limit: number,
-  {
-    oneGuest = false,
-    bound = () => Promise.resolve(),
-  }: { oneGuest?: boolean; bound?: (of: Mac) => Promise<void> } = {},
-) {
+function machine(limit: number, { applied = () => Promise.resolve(), slowOffers = false } = {}) {
   const ledger = new Ledger();
   const seen = new Map<Mac, number>();
   const gone = new Set<number>();
   const events: BusinessEvent[] = [];
   const asked: string[] = [];
-  const ports = new GuestPorts({
-    ledger,
-    portOf: (of) => seen.get(of),
-    nameOf: (port) => (gone.has(port) ? undefined : `port${port}`),
-    limit,
-    oneGuest,
+  const link = (index: number) => ({
+    index,
+    name: index === BRIDGE ? "cni0" : `port${index}`,
+    kind: index === BRIDGE ? "bridge" : "tun",
+    mac: mac(255),
+    bridge: index === BRIDGE ? undefined : BRIDGE,
+    carrier: true,
+    epoch: epochs.get(index) ?? 1,
+    isolated: true,
+    learning: true,
+    peerIndex: undefined,
+    peerNamespace: undefined,
   });
+  const epochs = new Map<number, number>();
+  const nothing = () => undefined;
+  const common = { bridge: "cni0", limit, now: () => 0 };
+  const ports = new GuestPorts({
+    ...common,
+    ledger,
+    links: {
+      all: () => [link(BRIDGE)],
+      read: (index) => (gone.has(index) ? undefined : link(index)),
+      changes: () => gone,
+      isolate: nothing,
+      forward: nothing,
+    },
+    tables: { put: nothing, flush: nothing, applied },
+    namespaceId: async () => undefined,
+    isolation: true,
+    exemptsPods: false,
+    detached: nothing,
+    trouble: (error) => expect.fail(error.message),
+  });
+  ports.links.readAll();
   const number = (of: Mac) => Number.parseInt(of.slice(-2), 16);
   const lease = (of: Mac) => ({
     ip: address(number(of)),
@@ -78,19 +101,48 @@ function machine(
     abandon: () => undefined,
   };
   const emit = (event: BusinessEvent) => void events.push(event);
-  const leasing = limitPorts({ guests, ports, limit, now: () => 0, emit, bound });
+  const problems = new PortProblems({
+    ...common,
+    emit,
+    nameOf: (port) => `port${port}`,
+    holderOf: nothing,
+  });
+  const additional = { note: nothing, firstOf: nothing };
+  const vms = {
+    ...guests,
+    offer: (request: { mac: Mac }) =>
+      slowOffers ? Promise.resolve().then(() => guests.offer(request)) : guests.offer(request),
+    isKnown: (of: Mac) => ledger.heldByGuest(of).length > 0,
+    vmOf: nothing,
+  };
+  const claim = portClaims({ ...common, ports, vms, additional, protectsKnown: true });
+  const limited = limitPorts({ vms, ports, claim, additional, problems, limit, macCheck: true });
+  /** Passes the ledger on as a commit does, and the request with the port of its MAC. */
+  const arriving =
+    <Request extends { mac: Mac }, Answer>(call: (request: Request, port?: number) => Answer) =>
+    (request: Request) => {
+      for (let n = 0; n < 12; n += 1) ports.setLease(address(n), ledger.lease(address(n)));
+      return call(request, seen.get(request.mac));
+    };
+  const leasing = {
+    offer: arriving(limited.offer),
+    bind: arriving(limited.bind),
+    release: arriving(limited.release),
+    decline: arriving(limited.decline),
+  };
   const bind = (of: Mac) =>
     leasing.bind({ mac: of, ip: address(number(of)), mode: "init-reboot", seconds: 600 });
-  return { ledger, seen, gone, events, asked, ports, leasing, bind };
+  return { ledger, seen, gone, epochs, events, asked, ports, leasing, bind };
 }
 
+const BRIDGE = 99;
 const PORT = 5;
 const holders = (ledger: Ledger): number => [...ledger.leases()].length + ledger.offers.size;
 
 test("a port's limit counts offers and leases; who has one keeps it", async () => {
   const { leasing, bind, seen, events, ledger } = machine(2);
   for (let number = 0; number < 4; number += 1) seen.set(mac(number), PORT);
-  expect(leasing.offer({ mac: mac(0) }).kind).toBe("offer");
+  expect((await leasing.offer({ mac: mac(0) })).kind).toBe("offer");
   expect((await bind(mac(1))).kind).toBe("bound");
   expect(leasing.offer({ mac: mac(2) })).toEqual({ kind: "limited" });
   expect(await bind(mac(3))).toMatchObject({ kind: "silent" });
@@ -105,15 +157,13 @@ test("what is given back, and a port that is gone, make room", async () => {
   const { leasing, bind, seen, gone, ports } = machine(1);
   for (const number of [0, 1, 2]) seen.set(mac(number), PORT);
   await bind(mac(0));
-  expect(leasing.offer({ mac: mac(1) }).kind).toBe("limited");
+  expect((await leasing.offer({ mac: mac(1) })).kind).toBe("limited");
   await leasing.release({ mac: mac(0), ip: address(0) });
   expect((await bind(mac(1))).kind).toBe("bound");
   gone.add(PORT);
-  ports.sweep();
-  expect(ports.ports()).toEqual(new Set());
   seen.set(mac(1), 6);
   expect((await bind(mac(1))).kind).toBe("bound");
-  expect(ports.placeOf(mac(1))).toBe(6);
+  expect(ports.table.presentOn(mac(1))).toBe(6);
 });
 
 test("what a port gave back or declined counts until it is free for everybody", async () => {
@@ -130,7 +180,7 @@ test("what a port gave back or declined counts until it is free for everybody", 
   rest(0, "cooling");
   await bind(mac(1));
   rest(1, "quarantined");
-  expect(leasing.offer({ mac: mac(2) }).kind).toBe("limited");
+  expect((await leasing.offer({ mac: mac(2) })).kind).toBe("limited");
   expect((await bind(mac(2))).kind).toBe("silent");
   // Its own address is no further one.
   expect((await bind(mac(0))).kind).toBe("bound");
@@ -151,13 +201,22 @@ test("a guest that moves from address to address pays for those it leaves", asyn
   expect((await choose(0)).kind).toBe("bound");
 });
 
-test("where a port has one guest at a time, another has its turn when that one's lease ends", async () => {
-  const { leasing, bind, seen } = machine(4, { oneGuest: true });
+test("each VM on a persistent tap has its own limit", async () => {
+  const { bind, seen, epochs } = machine(1);
   for (const number of [0, 1]) seen.set(mac(number), PORT);
   await bind(mac(0));
   expect((await bind(mac(1))).kind).toBe("silent");
-  await leasing.release({ mac: mac(0), ip: address(0) });
+  epochs.set(PORT, 2);
   expect((await bind(mac(1))).kind).toBe("bound");
+});
+
+test("offers that wait for something count against the limit", async () => {
+  const { leasing, seen } = machine(2, { slowOffers: true });
+  for (const number of [0, 1, 2]) seen.set(mac(number), PORT);
+  const offers = await Promise.all(
+    [0, 1, 2].map(async (number) => leasing.offer({ mac: mac(number) })),
+  );
+  expect(offers.map(({ kind }) => kind)).toEqual(["offer", "offer", "limited"]);
 });
 
 test("two first requests at once do not both pass a limit of one", async () => {
@@ -167,31 +226,31 @@ test("two first requests at once do not both pass a limit of one", async () => {
   expect(kinds).toEqual(["bound", "silent"]);
 });
 
-test("a container's MAC is not counted, and gets its own address from a full port", () => {
+test("a container's MAC is not counted, and gets its own address from a full port", async () => {
   const { leasing, seen, ledger } = machine(1);
   for (const number of [0, 1]) seen.set(mac(number), PORT);
-  leasing.offer({ mac: mac(0) });
+  await leasing.offer({ mac: mac(0) });
   const owner = { kind: "container", network: "net", containerId: "c", ifname: "eth0" } as const;
   ledger.apply([putLease(leaseAt(address(1), { owner, mac: mac(1) }))]);
-  expect(leasing.offer({ mac: mac(1) }).kind).toBe("offer");
+  expect((await leasing.offer({ mac: mac(1) })).kind).toBe("offer");
 });
 
-test("whatever is invented, no more is remembered than may be held", () => {
+test("whatever is invented, no more is remembered than may be held", async () => {
   const { leasing, seen, ports } = machine(2);
   for (let number = 0; number < 250; number += 1) {
     seen.set(mac(number), PORT);
-    leasing.offer({ mac: mac(number) });
+    await leasing.offer({ mac: mac(number) });
   }
-  expect(ports.placed().size).toBe(2);
+  expect(ports.table.macsOn(PORT).size).toBe(2);
 });
 
-test("no limit, and a MAC that the bridge does not know, pass", () => {
+test("no limit, and a relayed request, pass", async () => {
   const without = machine(0);
   const unknown = machine(1);
   for (let number = 0; number < 9; number += 1) {
     without.seen.set(mac(number), PORT);
-    expect(without.leasing.offer({ mac: mac(number) }).kind).toBe("offer");
-    expect(unknown.leasing.offer({ mac: mac(number) }).kind).toBe("offer");
+    expect((await without.leasing.offer({ mac: mac(number) })).kind).toBe("offer");
+    expect((await unknown.leasing.offer({ mac: mac(number) })).kind).toBe("offer");
   }
 });
 
@@ -214,9 +273,9 @@ test.each(["release", "decline"] as const)(
 
 test("an acknowledgement waits until the guest may use its address, and is kept back when it may not", async () => {
   const refuse = () => Promise.reject(new Error("nft says no"));
-  const { bind, seen } = machine(1, { bound: refuse });
+  const { bind, seen } = machine(1, { applied: refuse });
   seen.set(mac(0), PORT);
-  expect(await bind(mac(0))).toEqual({ kind: "silent", reason: "nft says no" });
+  await expect(bind(mac(0))).rejects.toThrow("nft says no");
 });
 
 const step = fc.record({
@@ -240,7 +299,7 @@ test("no port ever holds more than its limit, and no guest is refused while its 
       for (const { what, guest } of steps) {
         const room = holds(guest) || onPort(guest % ports) < limit;
         if (what === "offer")
-          expect(leasing.offer({ mac: mac(guest) }).kind === "offer").toBe(room);
+          expect((await leasing.offer({ mac: mac(guest) })).kind === "offer").toBe(room);
         else if (what === "bind") expect((await bind(mac(guest))).kind === "bound").toBe(room);
         else if (what === "release") await leasing.release({ mac: mac(guest), ip: address(guest) });
         else ledger.offers.lapse(60_000);

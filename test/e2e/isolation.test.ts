@@ -59,7 +59,7 @@ async function twoGuests(node: ServingNode, ready: () => Promise<unknown>) {
 }
 
 test("two guests are cut off below the router, and reach each other through it", async () => {
-  await using node = await start("--guest-isolation");
+  await using node = await start();
   const cut = await twoGuests(node, async () => {
     await isolated(node, "guest1");
     await isolated(node, "guest2");
@@ -70,8 +70,8 @@ test("two guests are cut off below the router, and reach each other through it",
   expect(cut.answered).toContain("ttl=63");
 });
 
-test("without the flag they reach each other directly", async () => {
-  await using node = await start();
+test("with isolation off they reach each other directly", async () => {
+  await using node = await start("--guest-isolation=false");
   const open = await twoGuests(node, () => Promise.resolve());
   expect(open.lengths).toEqual([DIRECT, ROUTED]);
   expect(open.answered).toContain("ttl=64");
@@ -79,7 +79,7 @@ test("without the flag they reach each other directly", async () => {
 });
 
 test("containers reach each other, the guests and the node as before; taps are isolated from the start", async () => {
-  await using node = await start("--guest-isolation");
+  await using node = await start();
   const guest = await node.plugGuest("guest", MAC);
   await using client = await bindGuest("udhcpc", guest, node.folder);
   const own = await client.address();

@@ -34,7 +34,7 @@ interface Port extends AsyncDisposable {
 }
 
 /** A node whose ports may hold {@link LIMIT} addresses each, with two guests on ports of their own. */
-async function limitedNode(limit = LIMIT) {
+async function limitedNode(limit = LIMIT, ...flags: readonly string[]) {
   await using undo = new AsyncDisposableStack();
   const folder = undo.use(await temporaryFolder());
   const config = join(folder.path, "config.yaml");
@@ -42,7 +42,7 @@ async function limitedNode(limit = LIMIT) {
   const node = undo.use(
     await startNode({
       subnet: SUBNET,
-      daemon: ["--config", config, "--metrics-addr", "127.0.0.1:0"],
+      daemon: ["--config", config, "--metrics-addr", "127.0.0.1:0", ...flags],
     }),
   );
   const attacker = undo.use(await wireOf(node, "attacker", "02:00:5e:20:00:66"));
@@ -152,10 +152,14 @@ test("a restarted broker counts what a port held before", async () => {
   expect(await attacker.heard(refused)).toEqual([]);
 });
 
-test.each(["release", "decline"] as const)(
-  "a %s in another guest's name, from another port, does nothing",
-  async (type) => {
-    await using setting = await limitedNode();
+test.each([
+  ["release", "port.dropped", []],
+  ["release", "dhcp.spoofed", ["--guest-mac-check=false"]],
+  ["decline", "dhcp.spoofed", ["--guest-mac-check=false"]],
+] as const)(
+  "a %s in another guest's name, from another port, only causes %s %j",
+  async (type, event, flags) => {
+    await using setting = await limitedNode(LIMIT, ...flags);
     const { node, attacker, victim } = setting;
     const ip = await bind(victim, VICTIM);
     await bind(attacker, NEIGHBOUR);
@@ -163,7 +167,7 @@ test.each(["release", "decline"] as const)(
     const source = type === "release" ? ip : "0.0.0.0";
     // Frame, message and address all say that it is the victim; only the port does not.
     await attacker.send({ type, mac: VICTIM, serverId: SERVER, ...spoof }, source);
-    await waitFor(() => node.broker.logs().includes('"event":"dhcp.spoofed"'), {
+    await waitFor(() => node.broker.logs().includes(`"event":"${event}"`), {
       what: "the event",
     });
     expect(await node.lease(ip)).toMatchObject({ state: "leased", mac: VICTIM });

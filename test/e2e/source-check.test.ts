@@ -1,8 +1,8 @@
 // --guest-mac-check: what a guest's port of the bridge may send, and that nothing else changes for anybody.
 
 import { expect, test } from "vitest";
-import { type Ip, type Mac, ip, parseMac } from "#core/address/address.ts";
-import { clientPacket } from "#test/kit/client-packet.ts";
+import { type Ip, ip } from "#core/address/address.ts";
+import { client as newcomer } from "#test/kit/client-packet.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
 import { COCOON_NET, startBroker } from "#test/kit/broker-process.ts";
 import { namespaces } from "#test/kit/namespaces.ts";
@@ -19,8 +19,7 @@ const OTHER_MAC = "02:00:5e:21:00:02";
 const NOBODY = "02:00:5e:21:00:77";
 const FREE = ip("10.202.2.200");
 
-const start = (flags: readonly string[] = ["--guest-mac-check"]) =>
-  startNode({ subnet: SUBNET, daemon: flags });
+const start = (flags: readonly string[] = []) => startNode({ subnet: SUBNET, daemon: flags });
 
 const table = (node: ServingNode): Promise<string> =>
   node.namespace
@@ -109,32 +108,6 @@ test("a guest's port sends as its guest, and as nobody else (NODE-24)", async ()
   await node.namespace.exec(ping(others));
 });
 
-test("a port has one guest: a second MAC gets no address until the first one's is given back", async () => {
-  await using node = await start();
-  const guest = await node.plugGuest("guest", MAC);
-  await using client = await bindGuest("udhcpc", guest, node.folder);
-  const own = await client.address();
-  await using station = await openStation(guest.namespace, "eth0");
-  const discover = udp({
-    to: "ff:ff:ff:ff:ff:ff",
-    from: NOBODY,
-    source: ip("0.0.0.0"),
-    destination: ip("255.255.255.255"),
-    ports: [68, 67],
-    payload: clientPacket({ mac: parseMac(NOBODY) as Mac }),
-  });
-  await station.send(discover);
-  await client.renew();
-  expect((await node.leases()).map((lease) => lease.mac)).toEqual([MAC]);
-  await client.release();
-  await waitFor(async () => (await table(node)).includes(MAC) === false, { what: "no rule of it" });
-  await station.send(discover);
-  await waitFor(async () => (await node.leases()).some(({ mac }) => mac === NOBODY), {
-    what: "an offer",
-  });
-  expect(await node.lease(own)).toMatchObject({ state: "cooling" });
-});
-
 test("containers keep working, and may not speak as a guest", async () => {
   await using node = await start();
   const guest = await node.plugGuest("guest", MAC);
@@ -155,26 +128,25 @@ test("containers keep working, and may not speak as a guest", async () => {
 });
 
 test("a container that asks for an address by DHCP as well keeps the use of its own, and is not isolated", async () => {
-  await using node = await start(["--guest-mac-check", "--guest-isolation"]);
+  await using node = await start();
   await using net = await namespaces("pod");
   const { ips, interfaces } = await addPod(node, { id: "pod", namespace: net.pod });
   const own = ips[0]?.address.split("/")[0] ?? "";
   const mac = interfaces.find((one) => one.sandbox !== undefined && one.sandbox !== "")?.mac ?? "";
   await using client = await bindGuest("udhcpc", { namespace: net.pod, mac }, node.folder);
   const leased = await client.address();
-  expect(leased).not.toBe(own);
-  for (const source of [own, leased]) await net.pod.exec(pingFrom(source));
+  expect(leased).toBe(own);
+  await net.pod.exec(["ip", "addr", "add", `${FREE}/24`, "dev", "eth0"]);
   // A guest's port is found out in the same moment, and treated as one.
   const guest = await node.plugGuest("guest", MAC);
   await using second = await bindGuest("udhcpc", guest, node.folder);
   await second.address();
   expect(await table(node)).toContain(MAC);
-  expect(await table(node)).not.toContain(mac);
-  await net.pod.exec(pingFrom(own));
+  for (const source of [own, FREE]) await net.pod.exec(pingFrom(source));
   await waitFor(async () => (await isolatedPorts(node)) === 1, { what: "one isolated port" });
 });
 
-test("the table outlives the broker, is put right when it is changed, and goes with teardown or without the flag", async () => {
+test("the table outlives the broker, is put right when it is changed, and goes with teardown", async () => {
   await using node = await start();
   const guest = await node.plugGuest("guest", MAC);
   await using client = await bindGuest("udhcpc", guest, node.folder);
@@ -189,12 +161,14 @@ test("the table outlives the broker, is put right when it is changed, and goes w
   expect(await table(node)).toContain(`"guest1" . ${MAC} . ${own}`);
   await guest.namespace.exec(ping(GATEWAY));
 
-  await node.namespace.exec(["nft", "flush", "chain", "bridge", "cocoon-net", "guest"]);
+  await node.namespace.exec(["nft", "flush", "chain", "bridge", "cocoon-net", "sources"]);
   await waitFor(async () => (await table(node)).includes("saddr @addresses"), {
     what: "the rules to come back",
   });
   await node.namespace.exec(["nft", "delete", "table", "bridge", "cocoon-net"]);
-  await waitFor(async () => (await table(node)).includes(MAC), { what: "the table to come back" });
+  // The next lease cannot be entered, so the table is written at once.
+  await node.vms.boot(newcomer(9));
+  expect(await table(node)).toContain(MAC);
   await guest.namespace.exec(ping(GATEWAY));
 
   await node.broker.stop();
@@ -204,8 +178,8 @@ test("the table outlives the broker, is put right when it is changed, and goes w
   expect(await node.namespace.exec(["nft", "list", "tables", "bridge"])).toBe("");
 });
 
-test("without the flag a table that was left is taken away", async () => {
-  await using node = await start([]);
+test("with the check off a table that was left is taken away", async () => {
+  await using node = await start(["--guest-mac-check=false"]);
   await node.broker.stop();
   await node.namespace.exec(["nft", "add", "table", "bridge", "cocoon-net"]);
   await node.broker.start();
@@ -213,7 +187,7 @@ test("without the flag a table that was left is taken away", async () => {
 });
 
 test("a guest whose port is not known is let through with its own MAC and address, and then bound", async () => {
-  await using node = await start([]);
+  await using node = await start(["--guest-mac-check=false"]);
   await using machine = await bootGuest({ ...node, mac: MAC });
   const { ip: own } = await machine.lease();
   await node.broker.stop();
@@ -226,6 +200,7 @@ test("a guest whose port is not known is let through with its own MAC and addres
     "bridge_slave",
     "fdb_flush",
   ]);
+  await node.namespace.exec(["nft", "flush", "ruleset", "bridge"]);
   // The same node, with the check from now on.
   await using checked = await restarted(node);
   expect(await table(node)).toContain(`${MAC} . ${own}`);
@@ -253,7 +228,7 @@ test("a machine on a tap can neither take another address nor another MAC", asyn
 });
 
 test("without nft the broker serves guests, and says what is not checked and what to install", async () => {
-  await using node = await start([]);
+  await using node = await start(["--guest-mac-check=false"]);
   await node.broker.stop();
   const daemon = [process.execPath, `${COCOON_NET}.mjs`, "daemon"];
   await using _broker = await restarted(node, ["env", `PATH=${node.folder}`, ...daemon]);
@@ -261,6 +236,6 @@ test("without nft the broker serves guests, and says what is not checked and wha
   await using client = await bindGuest("udhcpc", guest, node.folder);
   expect(await client.address()).toMatch(/^10\./);
   expect((await node.status()).warnings.join()).toContain(
-    "guest MAC check: nft is not installed: what guests' ports send is not checked",
+    "the guest MAC check is not in force: nft is not installed",
   );
 });

@@ -15,7 +15,6 @@ const bridge: NodeLink = {
   up: true,
   mtu: 1500,
   alias: "",
-  isolated: false,
   addresses: [],
 };
 const port: NodeLink = { ...bridge, index: 6, name: "vetha", kind: "veth", master: 5 };
@@ -33,7 +32,7 @@ const cases: readonly [string, NodeLink, readonly NodeLink[], string][] = [
     "our gateway and another address",
     { ...bridge, addresses: [address("10.9.0.1"), address("10.8.0.1")] },
     [],
-    "foreign",
+    "adoptable",
   ],
   ["another address", { ...bridge, addresses: [address("10.244.0.1")] }, [], "foreign"],
   ["not a bridge", { ...bridge, kind: "veth" }, [], "foreign"],
@@ -48,7 +47,7 @@ const cases: readonly [string, NodeLink, readonly NodeLink[], string][] = [
     "our mark and someone's address",
     { ...bridge, alias: BRIDGE_ALIAS, addresses: [address("10.8.0.1")] },
     [],
-    "foreign",
+    "ours",
   ],
   [
     "an IPv6 address of someone else beside none of ours",

@@ -18,7 +18,6 @@ const changes = [
   { what: "addresses", by: ["ip addr add 10.9.0.1/24 dev lo", "ip addr del 10.9.0.1/24 dev lo"] },
   { what: "iptables", by: [`iptables-nft -A ${FILTERED}`, `iptables-nft -D ${FILTERED}`] },
   { what: "legacy iptables", by: [`iptables-legacy -A ${FILTERED}`] },
-  { what: "a table", by: ["nft add table bridge ours", "nft add chain bridge ours one"] },
 ];
 
 test.each(changes)("$what: read anew after each change, and only then", async ({ by }) => {
@@ -26,15 +25,14 @@ test.each(changes)("$what: read anew after each change, and only then", async ({
   await using netlink = openNetlink();
   const real = openNodePorts(netlink, "/nowhere");
   using ports = rememberNodePorts(real);
-  const look = async ({ links, firewall, tables }: typeof real) => [
+  const look = async ({ links, firewall }: typeof real) => [
     await links.observe(),
     await firewall.observe(),
-    await tables.list("ours"),
   ];
   for (const command of by) {
     const before = await look(ports);
     const again = await look(ports);
-    expect(again.map((one, index) => one === before[index])).toEqual([true, true, true]);
+    expect(again.map((one, index) => one === before[index])).toEqual([true, true]);
     run(command);
     expect(await look(ports)).toEqual(await look(real));
     expect(await look(ports)).not.toEqual(before);

@@ -30,7 +30,7 @@ const link = {
   alias: 20,
   peerNamespace: 37,
 } as const;
-const info = { kind: 1, portData: 5 } as const;
+const info = { kind: 1 } as const;
 /** IFLA_BRPORT_ISOLATED. */
 const PORT_ISOLATED = 33;
 /** IFA_* of if_addr.h; `protocol` exists since Linux 5.18 and is ignored by older kernels. */
@@ -52,8 +52,6 @@ export interface LinkEntry {
   readonly alias: string;
   /** The kernel's number for the namespace of a veth's other end, where that is not this one (IFLA_LINK_NETNSID). */
   readonly peerNamespace?: number;
-  /** Of a bridge port. */
-  readonly isolated: boolean;
 }
 export interface AddressEntry {
   readonly link: number;
@@ -80,7 +78,6 @@ export function readLink(message: Message): LinkEntry | undefined {
   if (message.type !== messageType.newLink || body.length < LINK_BYTES) return undefined;
   const attributes = readAttributes(body, LINK_BYTES);
   const details = readAttributes(attributes.get(link.info) ?? Buffer.alloc(0), 0);
-  const port = readAttributes(details.get(info.portData) ?? Buffer.alloc(0), 0);
   const master = attributes.get(link.master)?.readUInt32LE(0);
   const mac = attributes.get(link.mac);
   const peerNamespace = attributes.get(link.peerNamespace)?.readInt32LE(0);
@@ -91,7 +88,6 @@ export function readLink(message: Message): LinkEntry | undefined {
     up: (body.readUInt32LE(8) & IFF_UP) !== 0,
     mtu: attributes.get(link.mtu)?.readUInt32LE(0) ?? 0,
     alias: readText(attributes.get(link.alias)),
-    isolated: port.get(PORT_ISOLATED)?.readUInt8(0) === 1,
     ...(master === undefined ? {} : { master }),
     ...(peerNamespace === undefined ? {} : { peerNamespace }),
     ...(mac?.length === 6 ? { mac: macFromBytes(mac) } : {}),

@@ -7,6 +7,7 @@ import {
   openNotifications,
   readNotification,
 } from "./notification-socket.ts";
+import { ignoreOwnChanges } from "./watch.ts";
 
 /** Enough to know that something came; the rest is lost, and a loss is a change. */
 const RECEIVE_BUFFER_BYTES = 4_096;
@@ -18,9 +19,15 @@ export interface ChangeCount extends Disposable {
   readonly count: () => number | undefined;
 }
 
-export function countChanges(of: Pick<NotificationOptions, "protocol" | "groups">): ChangeCount {
+/** Changes by the socket with the port `ignored` do not count. */
+export function countChanges(
+  of: Pick<NotificationOptions, "protocol" | "groups">,
+  ignored?: number,
+): ChangeCount {
   if (!isSpoken(of.protocol)) return { count: () => undefined, [Symbol.dispose]: () => undefined };
-  const socket = openNotifications({ ...of, receiveBuffer: RECEIVE_BUFFER_BYTES });
+  const socket = openNotifications({ ...of, receiveBuffer: RECEIVE_BUFFER_BYTES }, (unbound) => {
+    if (ignored !== undefined) ignoreOwnChanges(unbound, ignored);
+  });
   const buffer = Buffer.alloc(READ_BYTES);
   let changes = 0;
   return {

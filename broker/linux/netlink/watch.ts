@@ -4,11 +4,13 @@
 import { asError } from "#core/errors.ts";
 import { signalInput } from "#broker/linux/input-signal.ts";
 import { addressOf, lastErrno, socketCalls } from "#broker/linux/libc.ts";
-import { type Message, messageType, readMessages } from "./netlink-codec.ts";
+import { readLink } from "./link-codec.ts";
+import { type Message, messageType, readAttributes, readMessages } from "./netlink-codec.ts";
 import { failure, openNotifications, protocol, readNotification } from "./notification-socket.ts";
 import { neighbourState } from "./route-codec.ts";
 
-export type ChangeKind = "link" | "address" | "route" | "neighbour" | "rule";
+/** `veth`: the port of a container or VM. Taps are not reported: the guards follow them, and nothing else depends on them. */
+export type ChangeKind = "link" | "veth" | "address" | "route" | "neighbour" | "rule";
 
 export interface KernelChange {
   readonly kinds: ReadonlySet<ChangeKind>;
@@ -48,7 +50,7 @@ export function openWatch({ ownPort, onChange, trouble, ...options }: WatchOptio
   const { receiveBuffer = RECEIVE_BUFFER_BYTES } = options;
   const socket = openNotifications(
     { protocol: protocol.route, groups: GROUPS, receiveBuffer },
-    (unbound) => attachFilter(unbound, ownPort),
+    (unbound) => ignoreOwnChanges(unbound, ownPort),
   );
   const buffer = Buffer.alloc(DATAGRAM_BYTES);
   let gathering: NodeJS.Timeout | undefined;
@@ -95,22 +97,40 @@ function kindOf(message: Message): ChangeKind | undefined {
   switch (message.type) {
     case messageType.newLink:
     case messageType.deleteLink:
-      return "link";
+      return linkKind(message);
     case messageType.newAddress:
     case messageType.deleteAddress:
-      return "address";
+      return isLinkScoped(message, 8) ? undefined : "address";
     case messageType.newRoute:
     case messageType.deleteRoute:
-      return "route";
+      return isLinkScoped(message, 12) ? undefined : "route";
     case messageType.newRule:
     case messageType.deleteRule:
       return "rule";
     case messageType.newNeighbour:
     case messageType.deleteNeighbour:
-      return isOfInterest(message) ? "neighbour" : undefined;
+      return isOfInterest(message) && !isLinkScoped(message, 12) ? "neighbour" : undefined;
     default:
       return undefined;
   }
+}
+
+function linkKind(message: Message): ChangeKind | undefined {
+  // The settings and state of a bridge port.
+  if (message.body[0] === AF_BRIDGE) return undefined;
+  const link = readLink({ ...message, type: messageType.newLink });
+  if (link?.kind === "tun") return undefined;
+  // The bridge plugin's veths have no master when they are created and deleted.
+  const isPort =
+    link?.kind === "veth" && (link.master !== undefined || link.name.startsWith("veth"));
+  return isPort ? "veth" : "link";
+}
+
+/** Every port gets link-local and multicast IPv6 entries. Their address is attribute 1, after `fixed` bytes. */
+function isLinkScoped({ body }: Message, fixed: number): boolean {
+  return (
+    body[0] === AF_INET6 && (readAttributes(body, fixed).get(1)?.readUInt16BE(0) ?? 0) >= 0xfe80
+  );
 }
 
 /** Permanent neighbours and deleted ones are; others come and go with traffic. */
@@ -127,7 +147,7 @@ function isOfInterest({ type, body }: Message): boolean {
  * port (nlmsg_pid, at byte 12), and those of stations behind a bridge's ports (ndm_family AF_BRIDGE, at byte 16). Each new
  * guest is such a station: a boot of many would overrun the buffer and have every route read again.
  */
-function attachFilter(socket: number, ownPort: number): void {
+export function ignoreOwnChanges(socket: number, ownPort: number): void {
   const portAsLoaded = Buffer.alloc(4);
   portAsLoaded.writeUInt32LE(ownPort);
   const program = Buffer.concat([

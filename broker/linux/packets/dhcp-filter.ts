@@ -17,6 +17,10 @@ const EVERYBODY = 0xffffffff;
 const IN_PIECES = 0x3fff;
 const SERVER_PORT = 67;
 const ETHERNET_SOURCE = 6;
+const ETHERTYPE = 12;
+const ETHERTYPE_ARP = 0x0806;
+const ARP_OPERATION = 20;
+const ARP_REPLY = 2;
 const GIADDR = 24;
 const CHADDR = 28;
 /**
@@ -76,6 +80,17 @@ export function newcomersFilter(): Uint8Array {
     ...requests(IP_HEADER, false),
   ]);
 }
+
+/** For a packet socket whose data begins with the Ethernet header. */
+export const arpRepliesFilter = (): Uint8Array =>
+  assemble([
+    { code: LOAD_HALF, k: ETHERTYPE },
+    { code: JUMP_IF_EQUAL, k: ETHERTYPE_ARP, yes: "next", no: "drop" },
+    { code: LOAD_HALF, k: ARP_OPERATION },
+    { code: JUMP_IF_EQUAL, k: ARP_REPLY, yes: "next", no: "drop" },
+    { code: RETURN, k: WHOLE },
+    { code: RETURN, k: 0, label: "drop" },
+  ]);
 
 /** `start`: where the UDP header begins. */
 function requests(start: number, allowRelay: boolean): readonly Instruction[] {

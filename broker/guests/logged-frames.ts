@@ -1,0 +1,62 @@
+// Acts on the frames that the source check logs: places a VM that returns without DHCP, and reports what was dropped.
+
+import { type Ip, ipv4FromUint } from "#core/address/address.ts";
+import type { ReportPrefix } from "#broker/node/guard-rules.ts";
+import type { LoggedFrame, PortKernel } from "#broker/node/port-kernel.ts";
+import type { GuestPorts } from "./guest-ports.ts";
+import type { ClaimPort } from "./port-claims.ts";
+import type { PortProblems } from "./port-problems.ts";
+
+const ETH_P_IP = 0x0800;
+const ETH_P_ARP = 0x0806;
+const ARP_REQUEST = 1;
+
+export interface LoggedFramesOptions {
+  readonly ports: GuestPorts;
+  readonly claim: ClaimPort;
+  readonly problems: Pick<PortProblems, "dropped" | "flooding">;
+  readonly kernel: Pick<PortKernel, "sendArpReply">;
+  readonly isGateway: (ip: Ip) => boolean;
+  readonly flooded: () => void;
+}
+
+export function handleLoggedFrame(frame: LoggedFrame, options: LoggedFramesOptions): void {
+  const { ports, claim, problems, kernel, isGateway } = options;
+  const { links, table } = ports;
+  const { port, mac, vlan, etherType } = frame;
+  const prefix = frame.prefix as ReportPrefix;
+  const { ip, askedFor } = addressesIn(frame);
+  if (links.bridge === undefined || !links.isOnBridge(links.get(port))) return;
+  if (prefix === "flood") {
+    options.flooded();
+    return problems.flooding(port, mac);
+  }
+  if (prefix === "source" && vlan !== undefined)
+    return problems.dropped({ port, mac, reason: "vlan", number: vlan });
+  if (ip !== undefined && ports.leases.holds(mac, ip)) {
+    const verdict = claim(port, mac);
+    if (verdict.kind !== "refused") ports.place(port, mac);
+    else if (verdict.reason !== "no-port")
+      problems.dropped({ port, mac, ip, reason: verdict.reason });
+  } else if (prefix === "taken") {
+    const isBridge = mac === links.bridge.mac;
+    links.refresh(table.holder(mac) ?? port);
+    if (isBridge || (table.holder(mac) ?? port) !== port)
+      problems.dropped({ port, mac, reason: "mac-in-use" });
+  } else if (prefix === "source") {
+    if (ip === undefined)
+      return problems.dropped({ port, mac, reason: "protocol", number: etherType });
+    problems.dropped({ port, mac, ip, reason: "address" });
+    // A restored VM needs the gateway's MAC to renew. The kernel must not answer, because it would learn the sender's address.
+    if (askedFor !== undefined && isGateway(askedFor))
+      kernel.sendArpReply(port, { mac: links.bridge.mac, ip: askedFor }, { mac, ip });
+  }
+}
+
+/** The sender's IPv4 address, and the target of an ARP request (RFC 791, RFC 826). */
+function addressesIn({ etherType, packet }: LoggedFrame): { ip?: Ip; askedFor?: Ip } {
+  const at = (offset: number): Ip => ipv4FromUint(packet.readUInt32BE(offset));
+  if (etherType === ETH_P_IP && packet.length >= 20) return { ip: at(12) };
+  if (etherType !== ETH_P_ARP || packet.length < 28) return {};
+  return packet.readUInt16BE(6) === ARP_REQUEST ? { ip: at(14), askedFor: at(24) } : { ip: at(14) };
+}

@@ -1,0 +1,75 @@
+// Task: reacts to link changes and logged frames. It does no work while nothing changes.
+
+import { SECOND } from "#core/time.ts";
+import { type Keeper, createKeeper } from "#broker/keeper.ts";
+import type { LoggedFrame, PortKernel } from "#broker/node/port-kernel.ts";
+import type { GuestPorts } from "./guest-ports.ts";
+
+/** Notifications within this many milliseconds are handled together. */
+const SETTLE = 5;
+const FRAMES_PER_LOOK = 256;
+/** A new veth is read again after this time: a runtime sets the peer's MAC and gets its address after it made the port. */
+const SECOND_LOOK = 2 * SECOND;
+
+export interface PortWatchOptions {
+  readonly kernel: Pick<PortKernel, "onceInput" | "logs">;
+  readonly ports: GuestPorts;
+  /** Whether every new veth is matched with its CNI leases. */
+  readonly findsContainers: boolean;
+  readonly logged: (frame: LoggedFrame) => void;
+  readonly trouble: (error: Error) => void;
+}
+
+export function createPortWatch({
+  kernel,
+  ports,
+  findsContainers,
+  logged,
+  trouble,
+}: PortWatchOptions): Keeper {
+  const { links } = ports;
+  /** When each new veth is due, earliest first. */
+  const due = new Map<number, number>();
+
+  function readFrames(): void {
+    for (let count = 0; count < FRAMES_PER_LOOK; count++) {
+      const frame = kernel.logs?.reports.read();
+      if (frame === undefined) return;
+      logged(frame);
+    }
+    keeper.touch();
+  }
+
+  function findContainers(port: number): void {
+    const link = links.get(port);
+    if (findsContainers && link !== undefined)
+      ports
+        .findContainers(link)
+        .then(() => ports.sync())
+        .catch(trouble);
+  }
+
+  const keeper: Keeper = createKeeper({
+    name: "guest ports",
+    settle: SETTLE,
+    trouble,
+    async look() {
+      kernel.onceInput(() => keeper.touch());
+      links.catchUp();
+      readFrames();
+      const now = performance.now();
+      for (const [port, at] of due) {
+        if (at > now) break;
+        due.delete(port);
+        links.refresh(port);
+        findContainers(port);
+      }
+      for (const port of links.newVeths) if (!due.has(port)) due.set(port, now + SECOND_LOOK);
+      links.newVeths.clear();
+      ports.sync();
+      const [next] = due.values();
+      return next === undefined ? undefined : Math.max(SETTLE, next - now);
+    },
+  });
+  return keeper;
+}

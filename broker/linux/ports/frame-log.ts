@@ -1,0 +1,59 @@
+// Receives the frames that nftables rules log, with the bridge port on which each arrived (linux/netfilter/nfnetlink_log.h).
+
+import { type Mac, macFromBytes } from "#core/address/address.ts";
+import type { FrameLog, LoggedFrame } from "#broker/node/port-kernel.ts";
+import { HEADER_BYTES, attribute } from "#broker/linux/netlink/netlink-codec.ts";
+import { type NetlinkCalls, eachAttribute } from "./netlink-calls.ts";
+
+const NFULNL_MSG_CONFIG = 0x401;
+/** NFULA_CFG_CMD with NFULNL_CFG_CMD_BIND. */
+const BIND = attribute(1, Buffer.of(1));
+/** NFULA_CFG_QTHRESH: the kernel sends each frame at once, in a datagram of its own. */
+const NO_QUEUE = attribute(5, Buffer.of(0, 0, 0, 1));
+/** NFULA_*. */
+const nfula = { header: 1, device: 4, port: 6, mac: 8, packet: 9, prefix: 10, vlan: 20 } as const;
+const VLAN_TCI = 2;
+/** A group has one listener in a namespace. The broker takes the first free ones of this range. */
+const FIRST_GROUP = 26_700;
+const GROUPS = 16;
+
+/** Undefined if the kernel has no nfnetlink_log or no group is free. */
+export function bindFrameLog(socket: NetlinkCalls): FrameLog | undefined {
+  for (let group = FIRST_GROUP; group < FIRST_GROUP + GROUPS; group++) {
+    const body = Buffer.concat([Buffer.of(0, 0, group >> 8, group & 255), BIND, NO_QUEUE]);
+    if (socket.call(NFULNL_MSG_CONFIG, 0, body) === 0) return { group, read: () => next(socket) };
+  }
+  return undefined;
+}
+
+function next(socket: NetlinkCalls): LoggedFrame | undefined {
+  for (let datagram = socket.read(); datagram !== "none"; datagram = socket.read()) {
+    const frame = datagram === "lost" ? undefined : readFrame(datagram);
+    if (frame !== undefined) return frame;
+  }
+  return undefined;
+}
+
+function readFrame(bytes: Buffer): LoggedFrame | undefined {
+  let prefix = "";
+  let etherType = 0;
+  let port: number | undefined;
+  let vlan: number | undefined;
+  let mac: Mac | undefined;
+  let packet: Buffer | undefined;
+  eachAttribute(bytes, HEADER_BYTES + 4, bytes.length, (type, start, end) => {
+    if (type === nfula.header) etherType = bytes.readUInt16BE(start);
+    else if (type === nfula.port) port = bytes.readUInt32BE(start);
+    // A kernel without CONFIG_BRIDGE_NETFILTER reports the port as the device.
+    else if (type === nfula.device) port ??= bytes.readUInt32BE(start);
+    else if (type === nfula.mac) mac = macFromBytes(bytes.subarray(start + 4, end));
+    else if (type === nfula.packet) packet = bytes.subarray(start, end);
+    else if (type === nfula.prefix) prefix = bytes.toString("latin1", start, end - 1);
+    else if (type === nfula.vlan)
+      eachAttribute(bytes, start, end, (inner, at) => {
+        if (inner === VLAN_TCI) vlan = bytes.readUInt16BE(at) & 0xfff;
+      });
+  });
+  if (port === undefined || mac === undefined || packet === undefined) return undefined;
+  return { prefix, port, mac, etherType, vlan, packet };
+}

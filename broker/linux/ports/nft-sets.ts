@@ -1,0 +1,176 @@
+// Changes and reads the elements of nftables sets over an open netlink socket (linux/netfilter/nf_tables.h).
+
+import {
+  type Ip,
+  type Mac,
+  ipv4FromUint,
+  ipv4ToUint,
+  macFromBytes,
+  macToBytes,
+} from "#core/address/address.ts";
+import type { ElementChange, NftSets, SetName } from "#broker/node/port-kernel.ts";
+import {
+  attribute,
+  flag,
+  readAttributes,
+  readMessages,
+  readText,
+  text,
+  writeMessage,
+} from "#broker/linux/netlink/netlink-codec.ts";
+import { type NetlinkCalls, check, eachAttribute } from "./netlink-calls.ts";
+
+const SUBSYSTEM = 10;
+/** NFT_MSG_NEWSETELEM, GETSETELEM and DELSETELEM in that subsystem. */
+const message = { add: 0xa0c, get: 0xa0d, delete: 0xa0e } as const;
+const families = { inet: 1, bridge: 7 } as const;
+/** NFTA_SET_ELEM_LIST_*. Every other object names its table in attribute 1 too. */
+const list = { table: 1, set: 2, elements: 3 } as const;
+const NESTED = 0x8000;
+/** Bytes of struct nfgenmsg. */
+const FIXED_BYTES = 4;
+/** A key lies three attributes deep, each of type 1: list element, key, value. */
+const KEY_DEPTH = 3;
+const BATCH_BEGIN = writeMessage(16, flag.request, 0, 0, Buffer.of(0, 0, 0, SUBSYSTEM));
+const BATCH_END = writeMessage(17, flag.request, 0, 0, Buffer.of(0, 0, 0, SUBSYSTEM));
+/** An error quotes its message, and must fit the read buffer. */
+const KEYS_PER_MESSAGE = 512;
+const MESSAGE_BYTES = 24 * 1024;
+/** Below the default send buffer. Larger changes take several transactions, in order. */
+const BATCH_BYTES = 128 * 1024;
+const READ_LIMIT = 4_096;
+
+/** `notifications` is subscribed to NFNLGRP_NFTABLES and does not receive the changes of `calls`. */
+export function nftSets(calls: NetlinkCalls, notifications: NetlinkCalls): NftSets {
+  const batch = Buffer.alloc(BATCH_BYTES);
+  const view = new DataView(batch.buffer, batch.byteOffset);
+  const start = BATCH_BEGIN.copy(batch);
+  const send = (end: number): number => {
+    batch.set(BATCH_END, end);
+    check(calls.exchange(batch.subarray(0, end + BATCH_END.length)), "change nftables sets");
+    return start;
+  };
+  return {
+    change(changes) {
+      let at = start;
+      for (const { op, set, keys } of changes)
+        for (let from = 0; from < keys.length; from += KEYS_PER_MESSAGE) {
+          if (at + MESSAGE_BYTES > BATCH_BYTES) at = send(at);
+          at = writeChange(batch, view, at, {
+            op,
+            set,
+            keys: keys.slice(from, from + KEYS_PER_MESSAGE),
+          });
+        }
+      if (at > start) send(at);
+    },
+    keys(set) {
+      const keys: string[] = [];
+      const code = calls.call(message.get, flag.dump, layoutOf(set).name, ({ type, body }) => {
+        const elements =
+          type === message.add ? readAttributes(body, FIXED_BYTES).get(list.elements) : undefined;
+        if (elements === undefined) return;
+        eachAttribute(elements, 0, elements.length, (_type, from, to) => {
+          const key = readAttributes(elements.subarray(from, to), 0).get(1)?.subarray(4);
+          if (key !== undefined && key.length >= layoutOf(set).keyBytes)
+            keys.push(readKey(set, key));
+        });
+      });
+      return code === 0 ? keys : undefined;
+    },
+    writers(tables) {
+      const writers = new Set<number>();
+      let isLost = false;
+      for (let count = 0; count < READ_LIMIT; count++) {
+        const datagram = notifications.read();
+        if (datagram === "none") return isLost ? "lost" : writers.size;
+        if (datagram === "lost") isLost = true;
+        else
+          for (const { body, port } of readMessages(datagram)) {
+            if (writers.has(port)) continue;
+            const name = (): string => readText(readAttributes(body, FIXED_BYTES).get(list.table));
+            if (
+              tables.some(({ family, table }) => body[0] === families[family] && name() === table)
+            )
+              writers.add(port);
+          }
+      }
+      return "lost";
+    },
+  };
+}
+
+interface SetLayout {
+  /** The start of a message's body: family, table and set. */
+  readonly name: Buffer;
+  readonly keyBytes: number;
+}
+const layouts = new WeakMap<SetName, SetLayout>();
+
+/** Each field of a concatenation is padded to four bytes. */
+const bytesOf = (field: SetName["type"][number]): number => (field === "ether_addr" ? 8 : 4);
+
+function layoutOf(set: SetName): SetLayout {
+  const known = layouts.get(set);
+  if (known !== undefined) return known;
+  const name = Buffer.concat([
+    Buffer.of(families[set.family], 0, 0, 0),
+    attribute(list.table, text(set.table)),
+    attribute(list.set, text(set.set)),
+  ]);
+  const padded = set.type.reduce((sum, field) => sum + bytesOf(field), 0);
+  const layout = { name, keyBytes: set.type.join() === "ether_addr" ? 6 : padded };
+  layouts.set(set, layout);
+  return layout;
+}
+
+/** Writes one message in place, because an ACK waits for it. Returns its end. */
+function writeChange(
+  batch: Buffer,
+  view: DataView,
+  start: number,
+  { op, set, keys }: ElementChange,
+): number {
+  const { name, keyBytes } = layoutOf(set);
+  const elementBytes = KEY_DEPTH * 4 + ((keyBytes + 3) & ~3);
+  const listBytes = 4 + keys.length * elementBytes;
+  let at = start;
+  const word = (low: number, high = 0): void => {
+    view.setUint32(at, low | (high << 16), true);
+    at += 4;
+  };
+  word(16 + name.length + listBytes);
+  word(message[op], flag.request | (op === "add" ? flag.create : 0));
+  // Sequence number and port.
+  word(0);
+  word(0);
+  batch.set(name, at);
+  at += name.length;
+  word(listBytes, list.elements | NESTED);
+  for (const key of keys) {
+    word(elementBytes, 1 | NESTED);
+    word(elementBytes - 4, 1 | NESTED);
+    word(4 + keyBytes, 1);
+    const values = key.split(" . ");
+    set.type.forEach((field, index) => {
+      const value = values[index];
+      if (field === "ether_addr") {
+        batch.set(macToBytes(value as Mac), at);
+        view.setUint16(at + 6, 0);
+      } else if (field === "ipv4_addr") view.setUint32(at, ipv4ToUint(value as Ip));
+      else view.setUint32(at, Number(value), true);
+      at += bytesOf(field);
+    });
+  }
+  return at;
+}
+
+function readKey({ type }: SetName, key: Buffer): string {
+  let at = 0;
+  const values = type.map((field) => {
+    const value = key.subarray(at, (at += bytesOf(field)));
+    if (field === "ether_addr") return macFromBytes(value);
+    return field === "ipv4_addr" ? ipv4FromUint(value.readUInt32BE(0)) : value.readUInt32LE(0);
+  });
+  return values.join(" . ");
+}

@@ -1,0 +1,98 @@
+// Opens the sockets through which the broker follows and guards the bridge's ports.
+
+import type { NftSets, PortKernel } from "#broker/node/port-kernel.ts";
+import { openForwardingDatabase } from "#broker/linux/evidence/forwarding-database.ts";
+import { signalInput } from "#broker/linux/input-signal.ts";
+import { interfaceIndex, socketCalls } from "#broker/linux/libc.ts";
+import { flag, messageType } from "#broker/linux/netlink/netlink-codec.ts";
+import { isSpoken, protocol } from "#broker/linux/netlink/notification-socket.ts";
+import { ignoreOwnChanges } from "#broker/linux/netlink/watch.ts";
+import { bindFrameLog } from "./frame-log.ts";
+import { NetlinkCalls } from "./netlink-calls.ts";
+import { nftSets } from "./nft-sets.ts";
+import { openArpSocket, scanBridge, sendArpReply } from "./port-arp.ts";
+import { portLinks } from "./port-links.ts";
+
+const RTNLGRP_LINK = 1;
+const NFNLGRP_NFTABLES = 7;
+const NOTIFICATION_BYTES = 4 << 20;
+/** Holds at least as many requests as the DHCP socket. */
+const REQUEST_LOG_BYTES = 16 << 20;
+
+export interface OpenedPortKernel extends PortKernel, Disposable {
+  /** Netlink port of the socket that changes sets. */
+  readonly setsPort: number | undefined;
+}
+
+export function openPortKernel(bridge: string): OpenedPortKernel {
+  using opened = new DisposableStack();
+  const linkChanges = opened.use(
+    new NetlinkCalls(protocol.route, [RTNLGRP_LINK], NOTIFICATION_BYTES),
+  );
+  const links = portLinks(opened.use(new NetlinkCalls(protocol.route)), linkChanges);
+  const forwarding = opened.use(openForwardingDatabase(() => interfaceIndex(bridge)));
+  const { inputs, ...netfilter } = isSpoken(protocol.netfilter)
+    ? openNetfilter(opened)
+    : NO_NETFILTER;
+  let waiting: (() => void) | undefined;
+  const signals = [linkChanges, ...inputs].map(({ fd }) =>
+    opened.use(
+      signalInput(fd, () => {
+        const action = waiting;
+        waiting = undefined;
+        action?.();
+      }),
+    ),
+  );
+  const held = opened.move();
+  let arp: number | undefined;
+  return {
+    ...netfilter,
+    links,
+    onceInput(action) {
+      waiting = action;
+      for (const signal of signals) signal.arm();
+    },
+    learnedPort: (mac) => forwarding.portOf(mac),
+    sendArpReply(port, from, to) {
+      arp ??= held.adopt(openArpSocket(), socketCalls.close);
+      sendArpReply(arp, port, from, to);
+    },
+    scan: scanBridge,
+    [Symbol.dispose]: () => held.dispose(),
+  };
+}
+
+interface Netfilter extends Pick<OpenedPortKernel, "sets" | "setsPort" | "logs"> {
+  readonly inputs: readonly NetlinkCalls[];
+}
+
+const NO_SETS: NftSets = {
+  change() {
+    throw new Error("this kernel has no nftables");
+  },
+  keys: () => undefined,
+  writers: () => 0,
+};
+const NO_NETFILTER: Netfilter = { sets: NO_SETS, setsPort: undefined, logs: undefined, inputs: [] };
+
+function openNetfilter(opened: DisposableStack): Netfilter {
+  const open = (groups: readonly number[] = [], bytes?: number): NetlinkCalls =>
+    opened.use(new NetlinkCalls(protocol.netfilter, groups, bytes));
+  const calls = open();
+  let setsPort = 0;
+  // An acknowledgement names the port of the socket that asked.
+  calls.call(
+    messageType.nothing,
+    flag.acknowledge,
+    Buffer.alloc(0),
+    ({ port }) => (setsPort = port),
+  );
+  const notifications = open([NFNLGRP_NFTABLES], NOTIFICATION_BYTES);
+  ignoreOwnChanges(notifications.fd, setsPort);
+  const requests = bindFrameLog(open([], REQUEST_LOG_BYTES));
+  const reportSocket = open();
+  const reports = bindFrameLog(reportSocket);
+  const logs = requests === undefined || reports === undefined ? undefined : { requests, reports };
+  return { sets: nftSets(calls, notifications), setsPort, logs, inputs: [reportSocket] };
+}

@@ -1,0 +1,100 @@
+// What the guards of bridge ports need from the kernel. The calls are synchronous: the kernel answers inside the system call.
+
+import type { Ip, Mac } from "#core/address/address.ts";
+
+export interface PortLink {
+  readonly index: number;
+  readonly name: string;
+  readonly kind: string;
+  readonly mac: Mac | undefined;
+  /** Index of the bridge that has this link as a port. */
+  readonly bridge: number | undefined;
+  readonly carrier: boolean;
+  /** How often the carrier has risen. */
+  readonly epoch: number;
+  readonly isolated: boolean;
+  readonly learning: boolean;
+  /** A veth's other end: its index, and its namespace unless that is ours. */
+  readonly peerIndex: number | undefined;
+  readonly peerNamespace: number | undefined;
+}
+
+export interface PortLinks {
+  all(): readonly PortLink[];
+  /** Undefined if the link does not exist. */
+  read(index: number, namespace?: number): PortLink | undefined;
+  /** Indexes of the links that changed since the last call, or `lost` if notifications were lost. */
+  changes(): ReadonlySet<number> | "lost";
+  isolate(index: number): void;
+  /** Changes a static entry of the forwarding database. */
+  forward(op: "add" | "delete", index: number, mac: Mac): void;
+}
+
+export interface TableName {
+  readonly family: "bridge" | "inet";
+  readonly table: string;
+}
+export interface SetName extends TableName {
+  readonly set: string;
+  readonly type: readonly ("iface_index" | "mark" | "ether_addr" | "ipv4_addr")[];
+}
+/** Keys are in nft's notation, for example `7 . 02:00:00:00:00:01`. */
+export interface ElementChange {
+  readonly op: "add" | "delete";
+  readonly set: SetName;
+  readonly keys: readonly string[];
+}
+
+export interface NftSets {
+  /** Throws if the kernel refuses a change. */
+  change(changes: readonly ElementChange[]): void;
+  /** Undefined if the set does not exist. */
+  keys(set: SetName): readonly string[] | undefined;
+  /** How many other processes changed one of the tables since the last call, or `lost` if notifications were lost. */
+  writers(tables: readonly TableName[]): number | "lost";
+}
+
+/** A frame that a rule has logged. */
+export interface LoggedFrame {
+  readonly prefix: string;
+  readonly port: number;
+  readonly mac: Mac;
+  readonly etherType: number;
+  readonly vlan: number | undefined;
+  /** Starts at the network header. Valid until the next read. */
+  readonly packet: Buffer;
+}
+
+export interface FrameLog {
+  /** The number for nft's `log group`. */
+  readonly group: number;
+  /** Undefined if no frame is queued. */
+  read(): LoggedFrame | undefined;
+}
+
+export interface ArpStation {
+  readonly mac: Mac;
+  readonly ip: Ip;
+}
+export interface ArpAnswer extends ArpStation {
+  readonly port: number;
+}
+
+export interface PortKernel {
+  readonly links: PortLinks;
+  readonly sets: NftSets;
+  /** Undefined if the kernel has no nfnetlink_log. */
+  readonly logs: { readonly requests: FrameLog; readonly reports: FrameLog } | undefined;
+  /** Calls back once when a link may have changed or a report may be queued. Read both after this call. */
+  onceInput(action: () => void): void;
+  /** The port on which the bridge last saw the MAC. */
+  learnedPort(mac: Mac): number | undefined;
+  sendArpReply(port: number, from: ArpStation, to: ArpStation): void;
+  /** Asks on the bridge for each address, and calls back for every ARP reply on any link. */
+  scan(
+    bridge: { readonly index: number; readonly mac: Mac },
+    questions: readonly { readonly wanted: Ip; readonly sender: Ip }[],
+    answered: (answer: ArpAnswer) => void,
+    signal: AbortSignal,
+  ): Promise<void>;
+}
