@@ -1,7 +1,7 @@
 // Checks each DHCP request against the port on which it arrived, before the ledger sees it: whose MAC it is, and the port's limit.
 
 import type { Mac } from "#core/address/address.ts";
-import type { BindRequest } from "#core/decide/guest.ts";
+import { type BindRequest, nameOfRequest } from "#core/decide/guest.ts";
 import type { PortLeasing, PortOffer } from "#broker/dhcp/server.ts";
 import type { ArrivalPort, VmLeasing } from "#broker/leasing/vm-leasing.ts";
 import type { AdditionalMacs } from "./additional-macs.ts";
@@ -39,9 +39,10 @@ export function limitPorts({
   /** `further`: the request would take one more address. A relayed request has no port. */
   function admit(
     port: number | undefined,
-    mac: Mac,
+    request: Pick<BindRequest, "mac" | "guest">,
     further: boolean,
   ): Admitted | "refused" | "limited" {
+    const { mac } = request;
     if (port === undefined) return macCheck && table.presentOn(mac) !== undefined ? "refused" : {};
     const verdict = claim(port, mac);
     if (verdict.kind === "refused" && macCheck) {
@@ -50,7 +51,7 @@ export function limitPorts({
     }
     const isContainer = leases.of(mac).some(({ attachment }) => attachment !== undefined);
     if (further && !isContainer && charges.isFull(port)) {
-      problems.limited(port, mac, limit);
+      problems.limited(port, mac, limit, nameOfRequest(request));
       return "limited";
     }
     if (verdict.kind !== "refused") ports.place(port, mac);
@@ -75,7 +76,7 @@ export function limitPorts({
     offer(request, port) {
       const { mac } = request;
       const further = !charges.hasOwn(mac);
-      const admitted = admit(port, mac, further);
+      const admitted = admit(port, request, further);
       if (typeof admitted === "string") return { kind: admitted };
       const charge = (answer: PortOffer): PortOffer => {
         if (port !== undefined && answer.kind === "offer") charges.charge(port, answer.ip, mac);
@@ -91,7 +92,7 @@ export function limitPorts({
     },
     async bind(request, port) {
       const { mac, ip } = request;
-      const admitted = admit(port, mac, takesFurther(request));
+      const admitted = admit(port, request, takesFurther(request));
       if (admitted === "refused")
         return { kind: "silent", reason: "the MAC may not use this port" };
       if (admitted === "limited")

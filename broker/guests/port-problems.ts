@@ -61,7 +61,7 @@ export class PortProblems {
     this.#emit(reason, ip === undefined ? event : { ...event, ip });
   }
 
-  limited(port: number, mac: Mac, limit: number): void {
+  limited(port: number, mac: Mac, limit: number, named: { readonly name?: string } = {}): void {
     const why = `the port has taken ${limit} addresses, and ${mac} asks for one more`;
     this.#list("limit", {
       port,
@@ -69,7 +69,7 @@ export class PortProblems {
       why,
       next: "raise dhcp.leasesPerPort if this port should serve more MACs",
     });
-    this.#emit("limit", { event: "dhcp.limited", mac, port: this.#name(port), limit });
+    this.#emit("limit", { event: "dhcp.limited", mac, port: this.#name(port), limit, ...named });
   }
 
   spoofed(port: number | undefined, mac: Mac, message: "release" | "decline"): void {

@@ -1,5 +1,6 @@
 // --guest-isolation: guests on one node reach each other through the router alone; containers as before.
 
+import { readFile } from "node:fs/promises";
 import { expect, test } from "vitest";
 import { ip } from "#core/address/address.ts";
 import { namespaces } from "#test/kit/namespaces.ts";
@@ -8,8 +9,10 @@ import { bindGuest } from "./dhcp-clients.ts";
 import { listen, openStation, udp } from "./ethernet.ts";
 import { type ServingNode, ping, startNode } from "#test/kit/serving-node.ts";
 import { addPod, addressOf } from "./runtime.ts";
+import { inSet } from "./vm-frames.ts";
 
 const SUBNET = "10.202.3.0/24";
+const GATEWAY = "10.202.3.1";
 const MAC = "02:00:5e:22:00:01";
 const OTHER_MAC = "02:00:5e:22:00:02";
 const DIRECT = 50;
@@ -95,4 +98,61 @@ test("containers reach each other, the guests and the node as before; taps are i
   const links = await node.namespace.exec(["ip", "-d", "link", "show", "master", "cni0"]);
   expect(links.match(/isolated on/g)).toHaveLength(2);
   expect(links.match(/isolated off/g)).toHaveLength(2);
+});
+
+async function vmAndPod(node: ServingNode, undo: AsyncDisposableStack) {
+  const vm = await node.plugGuest("guest", MAC);
+  const client = undo.use(await bindGuest("udhcpc", vm, node.folder));
+  const { pod } = undo.use(await namespaces("pod"));
+  const podIp = addressOf(await addPod(node, { id: "pod", namespace: pod }));
+  return { vm: vm.namespace, vmIp: await client.address(), client, pod, podIp };
+}
+
+/** Opens a TCP connection to a closed port. A refusal shows that packets pass both ways. */
+async function connect(from: ServingNode["namespace"], to: string, port: number, seconds = 60) {
+  const { stderr } = await from.attempt([
+    "timeout",
+    String(seconds),
+    "bash",
+    "-c",
+    `LC_ALL=C; : </dev/tcp/${to}/${port}`,
+  ]);
+  return stderr.includes("refused") ? "answered" : "silent";
+}
+
+test("strict: VMs do not reach each other, not even through the gateway; pods and the node still do", async () => {
+  await using node = await start("--guest-isolation=strict");
+  await using undo = new AsyncDisposableStack();
+  const { vm, vmIp, pod, podIp } = await vmAndPod(node, undo);
+  const other = await node.plugGuest("other", OTHER_MAC);
+  const otherIp = await undo.use(await bindGuest("udhcpc", other, node.folder)).address();
+  for (const from of [pod, node.namespace]) await from.exec(ping(vmIp));
+  await other.namespace.exec(ping(podIp));
+  expect(await connect(vm, otherIp, 80, 0.3)).toBe("silent");
+  await vm.exec(["ip", "route", "add", otherIp, "via", GATEWAY]);
+  await other.namespace.exec(["ip", "route", "add", vmIp, "via", GATEWAY]);
+  expect(await connect(vm, otherIp, 80, 0.3)).toBe("silent");
+});
+
+test("--drop-node-access, as the manual prints it: VMs reach DHCP, ping and the listed ports only", async () => {
+  const page = await readFile(new URL("../../docs/guest-security.md", import.meta.url), "utf8");
+  await using node = await start(
+    ...(/^cocoon-net daemon (--drop-node-access.*)$/m.exec(page)?.[1]?.split(" ") ?? []),
+  );
+  await using undo = new AsyncDisposableStack();
+  const { vm, vmIp, client, pod, podIp } = await vmAndPod(node, undo);
+  await vm.exec(ping(GATEWAY));
+  await client.renew();
+  expect(await connect(vm, GATEWAY, 8050)).toBe("answered");
+  expect(await connect(vm, GATEWAY, 5900, 0.3)).toBe("silent");
+  expect(await connect(node.namespace, vmIp, 22)).toBe("answered");
+
+  // A VM that never asks by DHCP gains nothing by a free address or a pod's.
+  const { namespace: quiet } = await node.plugGuest("quiet", OTHER_MAC);
+  await inSet(node, "pods", podIp);
+  for (const address of ["10.202.3.200", podIp]) {
+    await quiet.exec(["sh", "-c", `ip addr flush dev eth0; ip addr add ${address}/24 dev eth0`]);
+    expect(await connect(quiet, GATEWAY, 5900, 0.3)).toBe("silent");
+  }
+  expect(await connect(pod, GATEWAY, 5900)).toBe("answered");
 });

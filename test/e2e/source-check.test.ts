@@ -9,8 +9,15 @@ import { namespaces } from "#test/kit/namespaces.ts";
 import { bootGuest } from "#test/vm/guest.ts";
 import { bindGuest } from "./dhcp-clients.ts";
 import { arpRequest, ethernet, listen, openStation, udp } from "./ethernet.ts";
-import { type Guest, type ServingNode, ping, startNode } from "#test/kit/serving-node.ts";
+import {
+  GUEST_CONFLIST,
+  type Guest,
+  type ServingNode,
+  ping,
+  startNode,
+} from "#test/kit/serving-node.ts";
 import { addPod, addressOf } from "./runtime.ts";
+import { reported } from "./vm-frames.ts";
 
 const SUBNET = "10.202.2.0/24";
 const GATEWAY = ip("10.202.2.1");
@@ -106,6 +113,22 @@ test("a guest's port sends as its guest, and as nobody else (NODE-24)", async ()
   expect(asked).toEqual(["10.202.2.211", "10.202.2.212"]);
   // The bridge still knows where the other guest is.
   await node.namespace.exec(ping(others));
+});
+
+test("a VM whose veth gets its recorded MAC after the ADD has its old address, and cannot spoof", async () => {
+  await using node = await start();
+  const mac = newcomer(1);
+  const own = await node.vms.boot(mac);
+  node.vms.unplug(mac);
+  await using net = await namespaces("vm");
+  await addPod(node, { id: "vm", namespace: net.vm, conflist: GUEST_CONFLIST });
+  await net.vm.exec(["ip", "link", "set", "eth0", "address", mac]);
+  await using client = await bindGuest("udhcpc", { namespace: net.vm, mac }, node.folder);
+  expect(await client.address()).toBe(own);
+  await net.vm.exec(ping(GATEWAY));
+  await net.vm.exec(["ip", "link", "set", "eth0", "address", NOBODY]);
+  await net.vm.attempt(["ping", "-c", "1", "-W", "0.1", GATEWAY]);
+  await reported(node, `${NOBODY} sends from ${own}`);
 });
 
 test("containers keep working, and may not speak as a guest", async () => {
