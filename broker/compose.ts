@@ -1,11 +1,10 @@
 // The composition root: the only file that joins adapters to ports. Its steps are the order in which the broker starts.
 
-import type { Mac } from "#core/address/address.ts";
 import type { Lease } from "#core/ledger/lease.ts";
 import type { Config } from "#config/load.ts";
 import { webListenerOf } from "#config/web-settings.ts";
 import { readBounded } from "#state/read-bounded.ts";
-import { createGuestSecurity } from "#broker/guests/guest-security.ts";
+import { chooseGuestChecks } from "#conflist/guest-checks.ts";
 import { openHistory } from "#broker/history/history.ts";
 import { createUseKeeper } from "#broker/leasing/addresses-in-use.ts";
 import { endAll } from "#broker/leasing/end-leases.ts";
@@ -21,11 +20,12 @@ import { readBootId } from "#broker/linux/boot.ts";
 import { sendDatagram } from "#service/datagram.ts";
 import { bridgeQuestion } from "#broker/linux/evidence/bridge-question.ts";
 import { watchFolders } from "#broker/linux/evidence/folder-watch.ts";
-import { openForwardingDatabase } from "#broker/linux/evidence/forwarding-database.ts";
+import { openPortKernel } from "#broker/linux/ports/open-port-kernel.ts";
+import { createContainerPorts } from "#broker/node/container-ports.ts";
 import { namespaceId } from "#broker/linux/evidence/namespace-id.ts";
 import { refuseBesideGoDaemon, takePidFile } from "#broker/linux/go-daemon.ts";
 import { takeInstanceLock } from "#state/instance-lock.ts";
-import { interfaceIndex, interfaceName, trimHeap } from "#broker/linux/libc.ts";
+import { interfaceIndex, trimHeap } from "#broker/linux/libc.ts";
 import { smallestMtu } from "#broker/linux/mtu.ts";
 import { type KernelChange, openWatch } from "#broker/linux/netlink/watch.ts";
 import { nicsByMac } from "#broker/linux/nic-names.ts";
@@ -42,7 +42,7 @@ import { findStrangers, keepStrangersBack } from "#broker/reconcile/strangers.ts
 import { usageOf } from "#broker/reconcile/usage.ts";
 import { type ServedPool, createAddressKeeper } from "#broker/setup/address-keeper.ts";
 import { createBridgeMtu } from "#broker/setup/bridge-mtu.ts";
-import { createConflists, withGuestChecks } from "#broker/setup/conflist-keeper.ts";
+import { createConflists } from "#broker/setup/conflist-keeper.ts";
 import { createNodeKeeper } from "#broker/setup/node-keeper.ts";
 import { nodeNetworkOf } from "#broker/setup/node-network.ts";
 import { gatewayOf, poolOf, readServedPool } from "#broker/setup/node-pool.ts";
@@ -54,7 +54,7 @@ import { createTelemetry } from "#broker/telemetry/telemetry.ts";
 import { createVmServices } from "#broker/vms/vm-services.ts";
 import { type ServicesOptions, createServices } from "./services.ts";
 import { openAdapters } from "./adapters.ts";
-import { openDhcp } from "./open-dhcp.ts";
+import { openDhcp, openGuards, storeGuards } from "./open-dhcp.ts";
 import { serve } from "./serving.ts";
 import { after } from "./task.ts";
 
@@ -106,7 +106,7 @@ async function open(
   signal: AbortSignal,
   opened: AsyncDisposableStack,
 ) {
-  const config = await withGuestChecks(asked);
+  const config = { ...asked, ...(await chooseGuestChecks(asked)) };
   // Refuses an exposed page before anything is changed.
   webListenerOf(config);
   const clock = createSteadyClock(given);
@@ -126,6 +126,7 @@ async function open(
   opened.use(takePidFile(config.stateDir, telemetry.log));
   const recorded = await readServedPool(config.poolFile);
   const pool: ServedPool = { ...poolOf(recorded, config.poolFile) };
+  await storeGuards(config, health);
   notifier.status("reading the ledger");
   const adapters = await openAdapters(config, clock, health, signal, opened);
   const common = { ...adapters, signal, clock, bootId, pool, health, telemetry };
@@ -179,12 +180,10 @@ async function setUp(host: Host, opened: AsyncDisposableStack) {
   const grower = nodeGrower(host, membership);
   const { poolFile, keeper, security, uplinks } = node;
   const onChange = ({ kinds, lost }: KernelChange) => {
-    keeper.touch();
-    security.sources.touch();
-    routeKeeper.touch();
-    dhcp.keeper.touch();
     // A container's link goes with its namespace.
-    if (lost || kinds.has("link")) reconciler.touch();
+    if (lost || kinds.has("link") || kinds.has("veth")) reconciler.touch();
+    if (!lost && kinds.size === 1 && kinds.has("veth")) return;
+    for (const task of [keeper, routeKeeper, dhcp.keeper]) task.touch();
     if (lost || UPLINKS.some((kind) => kinds.has(kind))) uplinks?.touch();
   };
   const trouble = (error: Error) => services.trouble({ kind: "kernel-watch" }, error);
@@ -210,7 +209,7 @@ async function setUp(host: Host, opened: AsyncDisposableStack) {
     poolFile,
     conflists,
     addBlock: blockAdder(host, membership, grower),
-    portOf: node.onBridge.portOf,
+    portOf: security.portOf,
     dhcp: dhcp.server.counters,
     rogueServers: () => dhcp.rogues.servers(),
     cluster: () => membership?.view(),
@@ -226,8 +225,7 @@ async function setUp(host: Host, opened: AsyncDisposableStack) {
       services.commits,
       keeper,
       addresses,
-      security.sources,
-      security.requests(dhcp.asked),
+      security,
       dhcp.rogues,
       dhcp.keeper,
       dhcp.lost,
@@ -257,27 +255,20 @@ async function setUpNode(host: Host, opened: AsyncDisposableStack) {
   const nics = { byMac: () => nicsByMac(netlink), indexOf: interfaceIndex };
   const poolFile = await withNicNames(recorded, nics.byMac);
   const mtu = createBridgeMtu(smallestMtu);
+  const kernel = opened.use(openPortKernel(config.bridge));
   const ports = opened.use(
-    rememberNodePorts(openNodePorts(netlink, config.nodeMemoryPath, health)),
+    rememberNodePorts(openNodePorts(netlink, config.nodeMemoryPath, health), kernel.setsPort),
   );
-  const forwarding = opened.use(openForwardingDatabase(() => interfaceIndex(config.bridge)));
   const common = { config, services, telemetry, health, now: () => clock.now() };
-  const security = createGuestSecurity({
-    ...common,
-    ...ports,
-    portOf: (mac) => forwarding.portOf(mac),
-    nameOf: interfaceName,
-    indexOf: interfaceIndex,
-    namespaceId,
-  });
+  const containers = { ...ports, bridge: config.bridge, ledger: services.ledger, namespaceId };
   const keeper = createNodeKeeper({
     async network() {
       const file = await withNicNames(served.recorded, nics.byMac);
       return nodeNetworkOf(file, served.config, await mtu.look(file));
     },
-    ports: { ...ports, guestPorts: () => security.ports.ports() },
+    ports,
     now: common.now,
-    ...nodeReports(health, telemetry, security.containersBehind),
+    ...nodeReports(health, telemetry, createContainerPorts(containers)),
   });
   await keeper.apply();
   served.onChange(() => keeper.touch());
@@ -285,15 +276,14 @@ async function setUpNode(host: Host, opened: AsyncDisposableStack) {
   const uplinks = createUplinks({ ...common, served, port, nics });
   served.onChange(() => uplinks?.touch());
   await uplinks?.begin(host.signal);
-  await security.sources.start(host.signal);
-  security.onGuest(() => keeper.touch());
+  const security = await openGuards({ ...common, kernel, served, pool: host.pool }, host.signal);
   const onBridge = {
     whoHas: bridgeQuestion({
       netlink,
       bridge: config.bridge,
       gatewayOf: (ip) => gatewayOf(served.recorded, ip),
     }),
-    portOf: (mac: Mac) => interfaceName(forwarding.portOf(mac) ?? 0),
+    portOf: security.seenOn,
   };
   return { poolFile, mtu, security, keeper, uplinks, onBridge };
 }

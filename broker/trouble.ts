@@ -19,7 +19,6 @@ const names = {
   metrics: "metrics",
   mirror: "mirror",
   reconciler: "reconciler",
-  "request-limit": "limit of DHCP requests",
   "rogue-watch": "watch for DHCP servers",
   "route-resync": "route resync",
   spool: "spool",

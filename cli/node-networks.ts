@@ -76,10 +76,7 @@ export async function writeGuestNetwork(config: Config, root = "/"): Promise<str
       (isFirst && (await readRuntimeFolders(root)).some(({ conf }) => conf === resolve(folder)))
     )
       return `${path} is not written yet: it would become the container runtime's default network, and it gives containers no address. The broker writes it when it starts.\n`;
-    await writeConflist(
-      folder,
-      guestConflist(bridge, await chooseGuestChecks(config.cniConfDir, config)),
-    );
+    await writeConflist(folder, guestConflist(bridge, await chooseGuestChecks(config)));
     return `wrote ${path}\n`;
   } catch (thrown) {
     // The node has its pool by now, and the broker retries the write.

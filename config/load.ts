@@ -30,6 +30,8 @@ export interface Config extends SettingValues {
   readonly brokerLockPath: string;
   /** What node set-up remembers so that teardown is exact. */
   readonly nodeMemoryPath: string;
+  readonly guardsPath: string;
+  readonly additionalMacsPath: string;
   /** Of the server of pools and claims: tokens, certificates, the audit log. */
   readonly serveFolder: string;
   /** `--store`, or the server's own. */
@@ -93,6 +95,8 @@ export async function loadConfig(input: ConfigInput = {}): Promise<Config> {
     provisioningLockPath: inState("provisioning.lock"),
     brokerLockPath: inState("broker.lock"),
     nodeMemoryPath: inState("node.json"),
+    guardsPath: inState("guards.json"),
+    additionalMacsPath: inState("additional-macs"),
     serveFolder: inState("serve"),
     serveStore: checked.store ?? `embedded:${inState("serve/store")}`,
     configFile,

@@ -20,6 +20,7 @@ import {
 import { vmSettings } from "./vm-settings.ts";
 import { clusterSettings } from "./cluster-settings.ts";
 import { operatorSettings } from "./operator-settings.ts";
+import { guardSettings } from "./guard-settings.ts";
 import { serverSettings } from "./server-settings.ts";
 import { webSettings } from "./web-settings.ts";
 
@@ -141,18 +142,7 @@ export const settings = {
     meaning: "Traffic to this range keeps its source address; may be repeated.",
     usedBy: ["daemon"],
   }),
-  guestIsolation: setting("switch", "guest-isolation", z.optional(z.boolean()), {
-    fallback: "as 30-cocoon-dhcp.conflist says; true on a new node",
-    meaning:
-      "Guests' ports of the bridge cannot reach each other directly; traffic between them is routed by the node.",
-    usedBy: ["daemon", "conflist"],
-  }),
-  guestMacCheck: setting("switch", "guest-mac-check", z.optional(z.boolean()), {
-    fallback: "as 30-cocoon-dhcp.conflist says; true on a new node",
-    meaning:
-      "A guest's port of the bridge may send only with the MAC, and once leased the IPv4 address, of its one guest; needs nft.",
-    usedBy: ["daemon", "conflist"],
-  }),
+  ...guardSettings,
   durability: setting(
     "text",
     "durability",

@@ -31,8 +31,8 @@ export interface ContainerConflistOptions {
 /** What is promised of guests' ports. */
 export interface GuestChecks {
   /** Guests reach each other through the node alone: `portIsolation` in the conflist. */
-  readonly guestIsolation: boolean;
-  /** A guest sends with its own MAC and addresses: `macspoofchk` in the conflist. */
+  readonly guestIsolation: boolean | "strict";
+  /** A guest sends with its own MAC and addresses. */
   readonly guestMacCheck: boolean;
 }
 
@@ -93,17 +93,15 @@ export function containerConflist(options: ContainerConflistOptions): Conflist {
   });
 }
 
-/** The guests' network: a port on the bridge, the address comes by DHCP. Byte for byte as the Go version writes it. */
-export function guestConflist(
-  bridge: string,
-  { guestIsolation, guestMacCheck }: GuestChecks,
-): Conflist {
+/** The guests' network: a port on the bridge, the address comes by DHCP. */
+export function guestConflist(bridge: string, { guestIsolation }: GuestChecks): Conflist {
   const plugin = {
     bridge,
     ipMasq: false,
     ipam: {},
     isGateway: false,
-    ...(guestMacCheck ? { macspoofchk: true } : {}),
+    // The broker checks MACs. The plugin would pin the veth's first MAC, which Cocoon replaces after a reboot.
+    macspoofchk: false,
     ...(guestIsolation ? { portIsolation: true } : {}),
     type: "bridge",
   };

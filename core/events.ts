@@ -22,6 +22,14 @@ export interface GrowthEvent {
   readonly blocks: readonly string[];
 }
 
+export type PortDropReason =
+  | "mac-in-use"
+  | "mac-known"
+  | "pool-reserve"
+  | "address"
+  | "vlan"
+  | "protocol";
+
 export type BusinessEvent =
   | ReclaimEvent
   | GrowthEvent
@@ -103,6 +111,7 @@ export type BusinessEvent =
   /** A bridge port asked for more addresses than one port may hold. */
   | {
       readonly event: "dhcp.limited";
+      readonly name?: string;
       readonly mac: Mac;
       readonly port: string;
       readonly limit: number;
@@ -115,6 +124,24 @@ export type BusinessEvent =
       readonly mac: Mac;
       readonly port: string;
       readonly message: "release" | "decline";
+    }
+  /** The guards dropped a VM's frames. `why` and `next` are for people. */
+  | {
+      readonly event: "port.dropped";
+      readonly port: string;
+      readonly mac: Mac;
+      readonly ip?: Ip;
+      readonly reason: PortDropReason;
+      readonly why: string;
+      readonly next: string;
+    }
+  /** The port of a running VM left the bridge. */
+  | {
+      readonly event: "port.detached";
+      readonly port: string;
+      readonly mac: Mac;
+      readonly why: string;
+      readonly next: string;
     }
   /** Another DHCP server answers on our bridge. */
   | {

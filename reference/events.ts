@@ -32,6 +32,8 @@ const MEANINGS: Readonly<Record<string, string>> = {
   "dhcp.refused": "A DHCP request was refused; `reason` says why.",
   "dhcp.limited": "A bridge port asked for more addresses than its limit.",
   "dhcp.flooded": "A bridge port sent too many DHCP requests.",
+  "port.dropped": "The guards dropped frames of a VM.",
+  "port.detached": "The port of a running VM left the bridge.",
   "dhcp.spoofed": "A DHCP message used the MAC of a VM on another port.",
   "dhcp.rogue": "Another DHCP server answers on the bridge.",
 } satisfies Record<BusinessEvent["event"], string>;

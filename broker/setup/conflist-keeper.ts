@@ -9,7 +9,6 @@ import {
   keptInWords,
   listNetworks,
 } from "#conflist/default-network.ts";
-import { chooseGuestChecks } from "#conflist/guest-checks.ts";
 import { containerConfFolder, pluginFolders } from "#conflist/plugin-folders.ts";
 import { conflistDiffers, readConflist, writeConflist } from "#conflist/write.ts";
 import type { Config } from "#config/load.ts";
@@ -38,12 +37,6 @@ export interface ConflistsOptions {
 }
 
 const ABOUT = "default network";
-
-/** The settings, with what nobody asked for decided by the guests' conflist as the broker finds it. */
-export const withGuestChecks = async (config: Config): Promise<Config & GuestChecks> => ({
-  ...config,
-  ...(await chooseGuestChecks(config.cniConfDir, config)),
-});
 
 export function createConflists(options: ConflistsOptions): Keeper {
   const { config, health, mtu, wrote, trouble } = options;

@@ -32,6 +32,8 @@ export const LEVELS: Readonly<Record<BusinessEvent["event"], LogLevel>> = {
   "dhcp.refused": "warn",
   "dhcp.limited": "warn",
   "dhcp.flooded": "warn",
+  "port.dropped": "warn",
+  "port.detached": "warn",
   "dhcp.spoofed": "warn",
   "dhcp.rogue": "warn",
 };

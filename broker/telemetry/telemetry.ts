@@ -141,6 +141,10 @@ function messageOf(event: BusinessEvent): string {
       return `${event.mac} gets no address: port ${event.port} has as many as it may (${event.limit}; those that cool or are in quarantine count)`;
     case "dhcp.flooded":
       return `port ${event.port} floods the DHCP server: ${event.dropped} of its requests were dropped`;
+    case "port.dropped":
+      return `frames from port ${event.port} are dropped: ${event.why}. Next: ${event.next}`;
+    case "port.detached":
+      return `the VM on port ${event.port} has no network: ${event.why}. Next: ${event.next}`;
     case "dhcp.spoofed":
       return `a ${event.message} in the name of ${event.mac} came through ${event.port}, which is not its port`;
     case "dhcp.rogue":

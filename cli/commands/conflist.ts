@@ -122,7 +122,7 @@ async function plan(
     pluginFolders: await pluginFolders(config.cniBinDir),
   });
   if (problem !== undefined) terminal.err(`warning: ${inWords(problem)}\n`);
-  const guests = guestConflist(bridge, await chooseGuestChecks(config.cniConfDir, config));
+  const guests = guestConflist(bridge, await chooseGuestChecks(config));
   return [
     await inFolder(confFolder, conflist),
     await inFolder(cniConfDir, withAdditions(guests, await readConflist(cniConfDir, guests))),

@@ -192,6 +192,8 @@ const statePaths = (config: Config, awaitsRelease: boolean): readonly string[] =
   config.spoolPath,
   config.leaseFile,
   config.nodeMemoryPath,
+  config.guardsPath,
+  config.additionalMacsPath,
   config.socket,
   config.poolFile,
   config.provisioningLockPath,

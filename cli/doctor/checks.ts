@@ -3,7 +3,13 @@
 import { checkBroker, checkProblems } from "./broker-checks.ts";
 import { checkCluster } from "./cluster-checks.ts";
 import type { Finding } from "./finding.ts";
-import { checkDhcpPort, checkNft, checkOtherFirewalls, checkOtherServers } from "./guest-checks.ts";
+import {
+  checkDhcpPort,
+  checkGuestMacs,
+  checkNft,
+  checkOtherFirewalls,
+  checkOtherServers,
+} from "./guest-checks.ts";
 import {
   checkBridgeModule,
   checkClock,
@@ -32,6 +38,7 @@ const checks: readonly Check[] = [
   checkGoLeftovers,
   checkOtherFirewalls,
   checkNft,
+  checkGuestMacs,
   checkOtherServers,
   checkBridge,
   checkDhcpPort,

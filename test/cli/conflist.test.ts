@@ -16,7 +16,7 @@ test("a switch takes true and false, as the Go version's do", async () => {
   const checks = ["--guest-mac-check=true", "--guest-isolation=false"];
   const { code, out } = await runCommand(["conflist", ...folders, ...checks]);
   expect(code).toBe(0);
-  expect(out).toContain('"macspoofchk": true');
+  expect(out).toContain('"macspoofchk": false');
   expect(out).not.toContain("portIsolation");
 });
 

@@ -171,7 +171,7 @@ describe("errors name their source", () => {
     [
       "switch",
       { environment: { COCOON_NET_GUEST_ISOLATION: "perhaps" } },
-      'variable COCOON_NET_GUEST_ISOLATION: "perhaps" is not a switch',
+      'variable COCOON_NET_GUEST_ISOLATION: "perhaps" is not one of true, false, strict',
     ],
     [
       "list item",

@@ -41,6 +41,7 @@ test("without nft doctor names what is not held back", () => {
   ]);
   expect(troubles(true)).toMatchObject([
     { check: "guest ports", state: "warning", detail: expect.stringContaining("another's MAC") },
+    { check: "guest mac check", state: "problem" },
   ]);
 });
 
