@@ -4,9 +4,12 @@ import * as path from "node:path";
 import { build, type BuildOptions, type Metafile, type Plugin } from "esbuild";
 import { modulesOf, removeOthers } from "#packaging/command-modules.ts";
 import { cCompiler } from "#packaging/compiler.ts";
+import { writeDocuments } from "#packaging/documents.ts";
 import { compileScript, linkPlugin } from "#packaging/engine.ts";
 import { lazyBuiltins, withoutUnused } from "#packaging/lean-modules.ts";
 import { bundlePage } from "#packaging/web-page.ts";
+import { packageVersion } from "#packaging/package.ts";
+import { writeFileList } from "#packaging/tree.ts";
 
 const ROOT = import.meta.dirname;
 const DIST = path.join(ROOT, "dist");
@@ -84,19 +87,8 @@ fs.mkdirSync(PARTS, { recursive: true });
 await buildNodePlugin();
 await buildNativePlugin();
 await buildCommand();
-
-function packageVersion(): string {
-  const manifest: unknown = JSON.parse(fs.readFileSync(path.join(ROOT, "package.json"), "utf8"));
-  if (
-    typeof manifest === "object" &&
-    manifest !== null &&
-    "version" in manifest &&
-    typeof manifest.version === "string"
-  ) {
-    return manifest.version;
-  }
-  throw new Error("package.json names no version");
-}
+writeDocuments();
+writeFileList(DIST, "dist");
 
 async function buildNodePlugin(): Promise<void> {
   const file = path.join(DIST, "cocoon-ipam.mjs");

@@ -5,7 +5,8 @@ import type { Step } from "#provision/plan.ts";
 import type { PoolChange } from "#state/pool-changes.ts";
 
 /** What to do when the node has its pool. */
-export const NEXT_AFTER_POOL = "next: cocoon-net daemon (or systemctl restart cocoon-net)\n";
+export const NEXT_AFTER_POOL =
+  "next: systemctl enable cocoon-net && systemctl restart cocoon-net (without systemd: cocoon-net daemon)\n";
 
 /** What every dry run says first. */
 export const DRY_RUN = "dry run: nothing is changed\n";

@@ -2,6 +2,7 @@
 
 import { existsSync, globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { AMD64 } from "./architectures.ts";
 import { inputsOf } from "./metafile.ts";
 import { shippedModules } from "./modules.ts";
 import { QUICKJS_VERSION, quickjsSources } from "./quickjs-source.ts";
@@ -32,7 +33,7 @@ SOFTWARE OR THE USE OR OTHER DEALINGS IN THE SOFTWARE.`;
 
 /** Folders, below node_modules, of the packages whose code esbuild put into the command or the plugin, read off its metafiles, and of the add-ons. */
 export function bundledPackages(root: string): string[] {
-  const folders = new Set<string>(Object.keys(shippedModules));
+  const folders = new Set<string>(Object.keys(shippedModules(AMD64)));
   for (const metafile of ["cocoon-net.mjs.meta.json", "cocoon-ipam.js.meta.json"]) {
     const path = join(root, "dist", metafile);
     if (!existsSync(path)) throw new Error(`${path} is missing; run make build`);

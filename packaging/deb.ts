@@ -1,29 +1,34 @@
 // The Debian package: what dpkg owns, what it says about itself, and what its scripts do.
 //
-// dpkg owns /usr/lib/cocoon-net and /usr/share/doc/cocoon-net, nothing else. What stands elsewhere (the link in
+// dpkg owns /usr/lib/cocoon-net and the documents and completions in /usr/share, nothing else. What stands elsewhere (the link in
 // /usr/local/bin, the plugin beside the other CNI plugins, the unit in /etc/systemd/system) is made by `cocoon-net install`,
 // on a node that installs the .tar.gz as well; prerm takes it away again where it still is ours.
 
 import { execFileSync } from "node:child_process";
-import { readdirSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
+import { readFileSync, renameSync, statSync } from "node:fs";
 import { createHash } from "node:crypto";
 import { join } from "node:path";
-import { DOCUMENTS, copyTo, put, setTimes } from "./tree.ts";
+import { AMD64, type Architecture } from "./architectures.ts";
+import { copyTo, filesBelow, put, setTimes, writeFileList } from "./tree.ts";
 
 export const PRIVATE_FOLDER = "usr/lib/cocoon-net";
-const DOC_FOLDER = "usr/share/doc/cocoon-net";
 
 /** Turns `root`, whose /usr/lib/cocoon-net is laid out, into a package at `file`. `seconds` is the time of every entry. */
-export function buildDeb(root: string, file: string, version: string, seconds: number): void {
+export function buildDeb(
+  root: string,
+  file: string,
+  version: string,
+  seconds: number,
+  target = AMD64,
+): void {
   const folder = join(root, PRIVATE_FOLDER);
-  renameSync(join(folder, "copyright"), join(root, "copyright"));
-  copyTo(join(root, "copyright"), join(root, DOC_FOLDER, "copyright"), 0o644);
-  rmSync(join(root, "copyright"));
-  for (const [name] of DOCUMENTS) {
-    copyTo(join(folder, name), join(root, DOC_FOLDER, name), 0o644);
-    rmSync(join(folder, name));
-  }
-  put(join(root, "DEBIAN/control"), control(version, installedKib(root)), 0o644);
+  const share = join(root, "usr/share");
+  renameSync(join(folder, "share"), share);
+  writeFileList(folder, "package");
+  // Debian's zsh reads site-functions only below /usr/local.
+  renameSync(join(share, "zsh/site-functions"), join(share, "zsh/vendor-completions"));
+  execFileSync("gzip", ["-9n", join(share, "man/man8/cocoon-net.8")]);
+  put(join(root, "DEBIAN/control"), control(version, installedKib(root), target), 0o644);
   put(join(root, "DEBIAN/md5sums"), checksums(root), 0o644);
   for (const script of ["postinst", "prerm"]) {
     copyTo(join(import.meta.dirname, script), join(root, "DEBIAN", script), 0o755);
@@ -35,11 +40,11 @@ export function buildDeb(root: string, file: string, version: string, seconds: n
   });
 }
 
-function control(version: string, kib: number): string {
+function control(version: string, kib: number, target: Architecture): string {
   const fields: Record<string, string> = {
     Package: "cocoon-net",
     Version: version,
-    Architecture: "amd64",
+    Architecture: target.debian,
     Section: "net",
     Priority: "optional",
     Maintainer: "The cocoon-net authors <cocoon-net@localhost>",
@@ -76,11 +81,4 @@ function checksums(root: string): string {
 function installedKib(root: string): number {
   const bytes = filesBelow(root).map((path) => statSync(join(root, path)).size);
   return Math.ceil(bytes.reduce((sum, size) => sum + size, 0) / 1024);
-}
-
-function filesBelow(root: string): string[] {
-  return readdirSync(root, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile())
-    .map((entry) => join(entry.parentPath, entry.name).slice(root.length + 1))
-    .toSorted();
 }

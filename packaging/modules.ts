@@ -1,13 +1,16 @@
-// Which files of node_modules a package brings: what the native add-ons need to be loaded on Linux x86-64 by Node 24, no more.
+// Which files of node_modules a package brings: what the native add-ons need to be loaded on Linux by Node 24, no more.
 
 import { globSync } from "node:fs";
 import { join } from "node:path";
+import type { Architecture } from "./architectures.ts";
 
 /**
  * The packages that the bundle leaves outside (build.ts: `external`), and what these load in their turn. Licences and
  * package.json are always taken. A file that is missing here is found by the test that loads every add-on from the package.
  */
-export const shippedModules: Readonly<Record<string, readonly string[]>> = {
+export const shippedModules = ({
+  node,
+}: Architecture): Readonly<Record<string, readonly string[]>> => ({
   koffi: [
     "index.js",
     "index.cjs",
@@ -15,27 +18,29 @@ export const shippedModules: Readonly<Record<string, readonly string[]>> = {
     "src/koffi/index.cjs",
     "src/koffi/src/*.{js,cjs}",
   ],
-  "@koromix/koffi-linux-x64": ["index.js", "linux_x64/koffi.node"],
-  netlink: ["dist/**/*.js", "prebuilds/linux-x64/node.napi.node"],
+  [`@koromix/koffi-linux-${node}`]: ["index.js", `linux_${node}/koffi.node`],
+  netlink: ["dist/**/*.js", `prebuilds/linux-${node}/node.napi.node`],
   "node-gyp-build": ["index.js", "node-gyp-build.js"],
-};
+});
 
 const ALWAYS = ["package.json", "{LICENSE,LICENCE,COPYING,COPYRIGHT}*"];
 /** What stands in those folders beside what is needed. */
 const NEVER = /(^|\/)(rollup\.config\.js|test-worker\.js|cnoke\.cjs)$/;
 
-/** Paths below `nodeModules` of every file that is shipped, sorted. Throws when a pattern that names one file finds none. */
-export function shippedModuleFiles(nodeModules: string): string[] {
-  const files = Object.entries(shippedModules).flatMap(([name, patterns]) =>
+/** The path in the package and the source of every shipped file. Throws when a pattern that names one file finds none. */
+export function shippedModuleFiles(target: Architecture): [name: string, source: string][] {
+  return Object.entries(shippedModules(target)).flatMap(([name, patterns]) =>
     [...ALWAYS, ...patterns].flatMap((pattern) => {
-      const found = globSync(pattern, { cwd: join(nodeModules, name) });
+      const cwd = target.packageFolder(name);
+      const found = globSync(pattern, { cwd }).toSorted();
       if (found.length === 0 && !/[*{]/.test(pattern)) {
         throw new Error(
-          `${join(nodeModules, name, pattern)} is missing; run test/setup/npm.sh, and if it still is, the package's layout has changed: mend packaging/modules.ts`,
+          `${join(cwd, pattern)} is missing; run test/setup/npm.sh, and if it still is, the package's layout has changed: mend packaging/modules.ts`,
         );
       }
-      return found.filter((file) => !NEVER.test(file)).map((file) => join(name, file));
+      return found
+        .filter((file) => !NEVER.test(file))
+        .map((file): [string, string] => [join("node_modules", name, file), join(cwd, file)]);
     }),
   );
-  return [...new Set(files)].toSorted();
 }

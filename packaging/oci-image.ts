@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 
 const MEDIA = "application/vnd.oci.image";
-/** Above this it takes twice the time for 2 % less. */
-const GZIP_LEVEL = 6;
+/** Higher levels take much longer for a slightly smaller image. */
+const GZIP_LEVEL = 2;
 /** GNU tar in its own order, and without the builder's users. */
 const TAR = ["--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--format=gnu"];
 

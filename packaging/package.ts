@@ -2,9 +2,11 @@
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { cpSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { mkdtempDisposableSync, readFileSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { basename, join } from "node:path";
+import { basename, dirname, join } from "node:path";
+import { AMD64, ARM64, type Architecture } from "./architectures.ts";
+import { makeDaemonImage } from "./daemon-image.ts";
 import { PRIVATE_FOLDER, buildDeb } from "./deb.ts";
 import { makeServeImage } from "./serve-image.ts";
 import { singleFile } from "./single-file.ts";
@@ -17,41 +19,57 @@ export interface Packages {
   readonly archive: string;
   readonly folderArchive: string;
   readonly deb: string;
-  /** Of the server of pools and claims, for a container runtime. */
+  /** Of the pools server and of the broker, for a container runtime. */
   readonly image: string;
+  readonly daemonImage: string;
   readonly sums: string;
 }
 
-export function makePackages(target: string): Packages {
+type Archives = Pick<Packages, "archive" | "folderArchive" | "deb">;
+
+/** Everything for x86-64. SHA256SUMS also lists `others`. */
+export function makePackages(target: string, others: readonly string[] = []): Packages {
+  const made = { ...makeArchives(target, AMD64), ...makeImages(target) };
+  const sums = join(target, "SHA256SUMS");
+  put(sums, [...Object.values(made), ...others].map(checksumLine).join(""), 0o644);
+  return { ...made, sums };
+}
+
+export function makeArchives(target: string, architecture: Architecture): Archives {
   const version = packageVersion();
   const seconds = sourceDate();
-  const work = mkdtempSync(join(tmpdir(), "cocoon-net-package-"));
-  try {
-    const root = join(work, "root");
-    const folder = join(root, PRIVATE_FOLDER);
-    layOutFolder(folder);
-    const folderArchive = join(target, "cocoon-net_Linux_x86_64_folder.tar.gz");
-    const archived = join(work, "folder", "cocoon-net");
-    cpSync(folder, archived, { recursive: true });
-    setTimes(archived, seconds);
-    writeArchive(join(work, "folder"), folderArchive, 4);
-    const archive = join(target, "cocoon-net_Linux_x86_64.tar.gz");
-    const alone = join(work, "alone");
-    put(join(alone, "cocoon-net"), singleFile(readFileSync(folderArchive)), 0o755);
-    setTimes(alone, seconds);
-    // What is packed already does not become smaller.
-    writeArchive(alone, archive, 1);
-    const image = join(target, `cocoon-net-serve_${version}_amd64.oci.tar`);
-    makeServeImage(folder, image, join(work, "image"), { version, seconds });
-    const deb = join(target, `cocoon-net_${version}_amd64.deb`);
-    buildDeb(root, deb, version, seconds);
-    const sums = join(target, "SHA256SUMS");
-    writeFileSync(sums, [archive, folderArchive, deb, image].map(checksumLine).join(""));
-    return { archive, folderArchive, deb, image, sums };
-  } finally {
-    rmSync(work, { recursive: true });
-  }
+  using work = workFolder();
+  const root = join(work.path, "root");
+  const folder = join(root, PRIVATE_FOLDER);
+  layOutFolder(folder, architecture);
+  const name = `cocoon-net_Linux_${architecture.archive}`;
+  const folderArchive = join(target, `${name}_folder.tar.gz`);
+  setTimes(folder, seconds);
+  writeArchive(dirname(folder), folderArchive, 4);
+  const archive = join(target, `${name}.tar.gz`);
+  const alone = join(work.path, "alone");
+  put(join(alone, "cocoon-net"), singleFile(readFileSync(folderArchive)), 0o755);
+  setTimes(alone, seconds);
+  // What is packed already does not become smaller.
+  writeArchive(alone, archive, 1);
+  const deb = join(target, `cocoon-net_${version}_${architecture.debian}.deb`);
+  buildDeb(root, deb, version, seconds, architecture);
+  return { archive, folderArchive, deb };
 }
+
+function makeImages(target: string): Pick<Packages, "image" | "daemonImage"> {
+  const release = { version: packageVersion(), seconds: sourceDate() };
+  using work = workFolder();
+  const folder = join(work.path, "package");
+  layOutFolder(folder);
+  const image = join(target, `cocoon-net-serve_${release.version}_amd64.oci.tar`);
+  makeServeImage(folder, image, join(work.path, "serve"), release);
+  const daemonImage = join(target, `cocoon-net_${release.version}_amd64.oci.tar`);
+  makeDaemonImage(folder, daemonImage, join(work.path, "daemon"), release);
+  return { image, daemonImage };
+}
+
+const workFolder = () => mkdtempDisposableSync(join(tmpdir(), "cocoon-net-package-"));
 
 /** Seconds since 1970 that every entry bears: SOURCE_DATE_EPOCH, else the time of the commit that is checked out. */
 function sourceDate(): number {
@@ -96,7 +114,7 @@ function checksumLine(file: string): string {
   return `${sum}  ${basename(file)}\n`;
 }
 
-function packageVersion(): string {
+export function packageVersion(): string {
   const manifest: unknown = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
   if (typeof manifest === "object" && manifest !== null && "version" in manifest) {
     return String(manifest.version);
@@ -105,8 +123,17 @@ function packageVersion(): string {
 }
 
 if (import.meta.main) {
-  const made = makePackages(join(ROOT, "dist"));
-  for (const file of [made.archive, made.folderArchive, made.deb, made.image]) {
+  const dist = join(ROOT, "dist");
+  const arm64 = process.argv.includes("--arm64") ? Object.values(makeArchives(dist, ARM64)) : [];
+  const made = makePackages(dist, arm64);
+  for (const file of [
+    made.archive,
+    made.folderArchive,
+    made.deb,
+    made.image,
+    made.daemonImage,
+    ...arm64,
+  ]) {
     process.stdout.write(
       `dist/${basename(file)}: ${(statSync(file).size / 1024 / 1024).toFixed(1)} MiB\n`,
     );

@@ -16,7 +16,7 @@ export async function readServedPool(path: string): Promise<PoolFile> {
   const file = await readPoolFile(path);
   if (file !== undefined) return refuseUnfinished(file);
   throw new BrokerError("no-pool", `this node has no address pool: ${path} does not exist`, {
-    hint: "run cocoon-net adopt --platform local --subnet <cidr>, or cocoon-net init in a cloud",
+    hint: "run cocoon-net adopt --platform local --subnet <cidr> --manage-iptables, or cocoon-net init in a cloud",
   });
 }
 

@@ -67,6 +67,7 @@ export function createServed(
     config = withThese(liveSettings, config, wanted);
     recorded = withThese(liveParts, recorded, file);
     log.level = config.logLevel;
+    health.clear("reload");
     tellLeftOut();
     for (const action of actions) action();
     const taken = [
@@ -102,9 +103,11 @@ export function createServed(
     },
     onChange: (action) => void actions.push(action),
     reload: (readConfig) =>
-      takeUp(readConfig).catch((thrown: unknown) =>
-        log.error(`nothing is reloaded: ${asError(thrown).message}`),
-      ),
+      takeUp(readConfig).catch((thrown: unknown) => {
+        const text = `nothing is reloaded: ${asError(thrown).message}`;
+        log.error(text);
+        health.warn("reload", `${text}; correct the file, then run systemctl reload cocoon-net`);
+      }),
   };
 }
 

@@ -41,6 +41,8 @@ export type Containerd = AsyncDisposable & {
   runContainer(id: string): Promise<Container>;
   /** ctr with this containerd's address and namespace, where its CNI folders are seen. */
   ctr(argv: readonly string[]): Promise<Output>;
+  /** Runs a script on its machine, where a plain `ctr` reaches it; throws unless the script succeeds. */
+  shell(script: string): Promise<string>;
   logs(): string;
 };
 
@@ -87,6 +89,14 @@ export async function startContainerd(setting: ContainerdSetting): Promise<Conta
   const cleanUp = undo.move();
   return {
     ctr,
+    shell: (script) =>
+      run([...enter, "sh", "-ec", script], {
+        env: {
+          CONTAINERD_ADDRESS: socket,
+          CONTAINERD_NAMESPACE: group,
+          CONTAINERD_SNAPSHOTTER: "native",
+        },
+      }),
     logs: () => daemon.stderr(),
     async runContainer(id) {
       const runner = start([...ctrCommand, "run", "--rm", "--cni", ...IMAGE_OPTIONS, id]);

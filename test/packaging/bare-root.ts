@@ -48,11 +48,15 @@ export async function bareRoot(
   await run(["tar", "-C", folder, "-xf", await rootArchive(contents)], {
     limit: DEBOOTSTRAP_LIMIT_MS,
   });
-  for (const path of NETWORK_FILES)
-    if (existsSync(path)) cpSync(path, join(folder, path), { recursive: true, dereference: true });
+  copyNetworkFiles(folder);
   // It is thrown away: what dpkg writes need not reach the disk.
   writeFileSync(join(folder, "etc/dpkg/dpkg.cfg.d/unsafe-io"), "force-unsafe-io\n");
   return enterRoot(folder, place);
+}
+
+export function copyNetworkFiles(folder: string): void {
+  for (const path of NETWORK_FILES)
+    if (existsSync(path)) cpSync(path, join(folder, path), { recursive: true, dereference: true });
 }
 
 /** The same root, with the network of another place. */

@@ -2,7 +2,7 @@
 // It has to be started in a mount namespace of its own.
 
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import koffi from "koffi";
 import { CAPABILITIES } from "./capabilities.ts";
 import type { Confinement } from "./confinement.ts";
@@ -88,6 +88,7 @@ function makeDevices(): void {
     writeFileSync(`${prepared}/${device}`, "");
     mount("--bind", `/dev/${device}`, `${prepared}/${device}`);
   }
+  symlinkSync("/proc/self/fd/0", `${prepared}/stdin`);
   mount("--rbind", prepared, "/dev");
 }
 

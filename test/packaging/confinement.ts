@@ -57,8 +57,8 @@ export const ENFORCED: readonly string[] = [
   "ReadWritePaths",
   "RuntimeDirectory",
   "StateDirectory",
-  "ConfigurationDirectory",
   "ProtectHome",
+  "InaccessiblePaths",
   "PrivateTmp",
   "PrivateDevices",
   "ProtectKernelModules",
@@ -78,6 +78,7 @@ export const ENFORCED: readonly string[] = [
 export const NOT_ENFORCED: Readonly<Record<string, string>> = {
   Type: "the test listens on NOTIFY_SOCKET itself",
   NotifyAccess: "systemd's own check of who notifies",
+  ExecStartPre: "makes a folder that the test makes itself",
   ExecStart: "taken as it stands, and run",
   ExecReload: "systemd's; test/e2e/doors.test.ts sends the signal",
   WatchdogSec: "the test sets WATCHDOG_USEC from it; restarting is systemd's",
@@ -110,9 +111,9 @@ export function confinementOf(service: ReadonlyMap<string, readonly string[]>): 
       ...words(service, "ReadWritePaths"),
       ...words(service, "RuntimeDirectory").map((name) => `/run/${name}`),
       ...words(service, "StateDirectory").map((name) => `/var/lib/${name}`),
-      ...words(service, "ConfigurationDirectory").map((name) => `/etc/${name}`),
     ],
     hidden: [
+      ...words(service, "InaccessiblePaths").map((path) => path.replace(/^-/, "")),
       ...(on("ProtectHome") ? ["/home", "/root", "/run/user"] : []),
       ...(on("ProtectKernelModules") ? ["/usr/lib/modules"] : []),
     ],

@@ -1,17 +1,72 @@
-// docs/install.md from "Next" on, command by command, on this machine's system; test/long follows the whole page on bare ones.
+// The install and getting-started pages, command by command, under the unit's sandbox. test/long repeats this under real systemd.
 
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
+import { translates } from "#broker/offline/source-nat.ts";
+import { ip } from "#core/address/address.ts";
 import { namespaces } from "#test/kit/namespaces.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
-import { followNext } from "./install-page.ts";
+import { commandsBySection } from "./guide-page.ts";
+import { follow, followNext } from "./install-page.ts";
 import { serviceHost } from "./service-host.ts";
 import { systemctlOf } from "./systemctl.ts";
 
-test("each command does what the page says, and both networks are there", async () => {
-  await using folder = await temporaryFolder();
-  await using net = await namespaces("node");
-  await using host = await serviceHost(net.node, folder.path);
-  await using systemctl = await systemctlOf(host, `${folder.path}/systemd/notify`);
-  await followNext((command) => host.attempt(["sh", "-c", command]), systemctl);
-  expect(await host.exec(["ls", "/etc/cni/net.d"])).toMatch(/29-cocoon-net.*30-cocoon-dhcp/s);
+async function installedHost() {
+  const undo = new AsyncDisposableStack();
+  onTestFinished(() => undo.disposeAsync());
+  const { path } = undo.use(await temporaryFolder());
+  const host = undo.use(await serviceHost(undo.use(await namespaces("node")).node, path));
+  const systemctl = undo.use(await systemctlOf(host, `${path}/systemd/notify`));
+  const shell = (command: string) => host.attempt(["sh", "-c", command]);
+  return { shell, systemctl, run: (...commands: string[]) => follow(commands, shell, systemctl) };
+}
+
+test("install.md works with the plugins in a home folder, as on GKE", async () => {
+  const { shell, systemctl, run } = await installedHost();
+  await run(
+    "mkdir /run/up /run/work && mount -t overlay -o lowerdir=/home,upperdir=/run/up,workdir=/run/work home /home",
+    "mkdir -p /home/kubernetes/bin",
+    `cp "$(ls /usr/lib/cni/bridge /opt/cni/bin/bridge 2>/dev/null | head -n 1)" /home/kubernetes/bin`,
+    `echo 'cni-bin-dir: /home/kubernetes/bin' >/etc/cocoon-net/config.yaml && cocoon-net install`,
+  );
+  await followNext(shell, systemctl);
+  expect(await run("ls /etc/cni/net.d")).toMatch(/29-cocoon-net.*30-cocoon-dhcp/s);
+});
+
+test("getting-started.md gives the guest the address that it names", async () => {
+  const { run } = await installedHost();
+  const said = await run(...[...(await commandsBySection("getting-started.md")).values()].flat());
+  expect(said).toContain("lease of 10.88.100.2 obtained");
+});
+
+test("doctor reports a disabled unit and missing NAT, its remedies help, and only a bad reload fails", async () => {
+  const { run, systemctl } = await installedHost();
+  const findings = async (): Promise<{ state: string; remedy: string }[]> =>
+    JSON.parse(await run("cocoon-net doctor -o json 2>/dev/null")).filter(
+      ({ check }: { check: string }) => ["start at boot", "outbound traffic"].includes(check),
+    );
+  await run(
+    "cocoon-net adopt --platform local --subnet 10.88.100.0/24",
+    "systemctl start cocoon-net",
+  );
+  const found = await findings();
+  expect(found.map(({ state }) => state)).toEqual(["warning", "warning"]);
+  await run(...found.flatMap(({ remedy }) => remedy.split(" && ")));
+  expect((await findings()).map(({ state }) => state)).toEqual(["ok", "ok"]);
+
+  await run("systemctl reload cocoon-net");
+  await expect.poll(() => systemctl.log()).toContain("reloaded: nothing is new");
+  await run("echo 'log-level: loud' >/etc/cocoon-net/config.yaml");
+  await expect(run("systemctl reload cocoon-net")).rejects.toThrow("log-level");
+  expect(systemctl.log()).not.toContain("restart the broker");
+});
+
+test.each([
+  ["-A POSTROUTING -s 10.88.0.0/16 -j SNAT --to-source 192.0.2.1", true],
+  ["-A POSTROUTING -o eth0 -j MASQUERADE", true],
+  ["\t\tip saddr 10.88.100.0/24 masquerade", true],
+  ["-A POSTROUTING -s 172.17.0.0/16 ! -o docker0 -j MASQUERADE", false],
+  ["-A POSTROUTING ! -s 10.88.0.0/16 -j MASQUERADE", false],
+  ["-A KUBE-POSTROUTING -j MASQUERADE --random-fully", false],
+])("%s counts as NAT for the pool: %s", (rule, counts) => {
+  expect(translates(rule, ip("10.88.100.1"))).toBe(counts);
 });

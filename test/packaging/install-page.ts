@@ -1,4 +1,4 @@
-// Follows docs/install.md: first one of its ways to install, then all the rest. No command is left out.
+// Follows docs/install.md: first one of its ways to install, then the set-up.
 
 import { expect } from "vitest";
 import type { Output } from "#test/kit/process.ts";
@@ -10,22 +10,35 @@ type Shell = (command: string) => Promise<Output>;
 /** Sections of which an operator follows one. */
 export const WAYS = ["From the .deb", "From the .tar.gz", "As one file"] as const;
 
+export async function commandsOf(section: string, page = "install.md"): Promise<readonly string[]> {
+  const commands = (await commandsBySection(page)).get(section) ?? [];
+  expect(commands.length, `commands under "${section}" in ${page}`).toBeGreaterThan(0);
+  return commands;
+}
+
 export async function followWay(way: (typeof WAYS)[number], shell: Shell): Promise<void> {
-  const commands = (await commandsBySection("install.md")).get(way) ?? [];
-  expect(commands.length).toBeGreaterThan(0);
-  for (const command of commands) await follow(command, shell);
+  await follow(await commandsOf(way), shell);
 }
 
 export async function followNext(shell: Shell, systemctl: Systemctl): Promise<void> {
-  const sections = [...(await commandsBySection("install.md"))];
-  const next = sections.filter(([heading]) => !WAYS.some((way) => way === heading));
-  expect(next.map(([heading]) => heading)).toContain("Next");
-  for (const command of next.flatMap(([, commands]) => commands))
-    if (command.startsWith("systemctl ")) await systemctl.run(command);
-    else await follow(command, shell);
+  for (const section of ["Set up the node", "Change settings", "Upgrade"])
+    await follow(await commandsOf(section), shell, systemctl);
 }
 
-async function follow(command: string, shell: Shell): Promise<void> {
-  const { code, stdout, stderr } = await shell(command);
-  expect(code, `${command}\n${stdout}${stderr}`).toBe(0);
+/** Every command must succeed. Returns what they printed. */
+export async function follow(
+  commands: readonly string[],
+  shell: Shell,
+  systemctl?: Systemctl,
+): Promise<string> {
+  let said = "";
+  for (const command of commands) {
+    if (systemctl !== undefined && command.startsWith("systemctl ")) await systemctl.run(command);
+    else {
+      const { code, stdout, stderr } = await shell(command);
+      expect(code, `${command}\n${stdout}${stderr}`).toBe(0);
+      said += stdout + stderr;
+    }
+  }
+  return said;
 }

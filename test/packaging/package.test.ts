@@ -1,6 +1,6 @@
 // The packages: the same bytes twice, complete by themselves, and content with the libraries of Ubuntu 22.04.
 
-import { mkdirSync, readFileSync } from "node:fs";
+import { globSync, mkdirSync, readFileSync, statSync, symlinkSync } from "node:fs";
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { makePackages } from "#packaging/package.ts";
@@ -10,8 +10,10 @@ import {
   tooNew,
   versionNeeds,
 } from "#packaging/symbol-versions.ts";
-import { foldersElves } from "#packaging/tree.ts";
-import { run } from "#test/kit/process.ts";
+import { foldersElves, setTimes } from "#packaging/tree.ts";
+import { fullName } from "#cli/named-command.ts";
+import { leafCommands } from "#reference/cli.ts";
+import { attempt, run } from "#test/kit/process.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 
 const ADDONS = ["koffi", "netlink"];
@@ -34,7 +36,14 @@ test("are the same bytes when made again, under another umask", () => {
   const umask = process.umask(0o077);
   try {
     const again = makePackages(join(folder, "second"));
-    for (const kind of ["archive", "folderArchive", "deb", "image", "sums"] as const) {
+    for (const kind of [
+      "archive",
+      "folderArchive",
+      "deb",
+      "image",
+      "daemonImage",
+      "sums",
+    ] as const) {
       expect(readFileSync(again[kind]).equals(readFileSync(made[kind])), kind).toBe(true);
     }
   } finally {
@@ -42,9 +51,17 @@ test("are the same bytes when made again, under another umask", () => {
   }
 });
 
+test("setting times does not follow a link out of the tree", () => {
+  for (const name of ["tree", "outside/private"])
+    mkdirSync(join(folder, name), { recursive: true, mode: 0o700 });
+  symlinkSync(join(folder, "outside"), join(folder, "tree/link"));
+  setTimes(join(folder, "tree"), 1);
+  expect(statSync(join(folder, "outside/private")).mode & 0o777).toBe(0o700);
+});
+
 test("are what SHA256SUMS says", async () => {
   const checked = await run(["sha256sum", "--check", "SHA256SUMS"], { cwd: join(folder, "first") });
-  const files = [made.archive, made.folderArchive, made.deb, made.image];
+  const files = [made.archive, made.folderArchive, made.deb, made.image, made.daemonImage];
   expect(checked).toBe(files.map((file) => `${basename(file)}: OK\n`).join(""));
 });
 
@@ -113,29 +130,30 @@ test("both bring the same private folder, and dpkg owns nothing outside of it bu
     archive,
     installed(),
   ]);
-  expect(differing.trim().split("\n").toSorted()).toEqual([
-    `Only in ${archive}: alerts.yaml`,
-    `Only in ${archive}: copyright`,
-    `Only in ${archive}: gke-role.yaml`,
-    `Only in ${archive}: gke.md`,
-    `Only in ${archive}: install.md`,
-    `Only in ${archive}: volcengine-policy.json`,
-    `Only in ${archive}: volcengine.md`,
-  ]);
+  expect(differing).toMatch(
+    /^Files \S+files.json and \S+ differ\nOnly in \S+archive\/cocoon-net: share\n$/,
+  );
   const owned = (await run(["dpkg-deb", "--contents", made.deb])).trim().split("\n");
   const paths = owned
     .map((line) => line.split(/\s+/)[5] ?? "")
     .filter((path) => !path.endsWith("/"));
   const outside = paths.filter((path) => !path.startsWith("./usr/lib/cocoon-net/"));
-  expect(outside).toEqual([
-    "./usr/share/doc/cocoon-net/alerts.yaml",
-    "./usr/share/doc/cocoon-net/copyright",
-    "./usr/share/doc/cocoon-net/gke-role.yaml",
-    "./usr/share/doc/cocoon-net/gke.md",
-    "./usr/share/doc/cocoon-net/install.md",
-    "./usr/share/doc/cocoon-net/volcengine-policy.json",
-    "./usr/share/doc/cocoon-net/volcengine.md",
+  const documents = "./usr/share/doc/cocoon-net/";
+  expect(outside.filter((path) => !path.startsWith(documents))).toEqual([
+    "./usr/share/bash-completion/completions/cocoon-net",
+    "./usr/share/fish/vendor_completions.d/cocoon-net.fish",
+    "./usr/share/man/man8/cocoon-net.8.gz",
+    "./usr/share/zsh/vendor-completions/_cocoon-net",
   ]);
+  const pages = globSync("*.md", { cwd: join(import.meta.dirname, "../../docs") });
+  for (const name of [
+    ...pages,
+    "alerts.yaml",
+    "copyright",
+    "gke-role.yaml",
+    "volcengine-policy.json",
+  ])
+    expect(outside).toContain(documents + name);
   expect(owned.filter((line) => !/ root\/root /.test(line))).toEqual([]);
 });
 
@@ -158,6 +176,26 @@ test("the archive that is named as the Go version's is installed as that one is,
   const words = [mounted, join(folder, "layers"), place, made.archive, ...layers];
   const said = await run([...within, ...words], { env: { SCRIPT: script } });
   expect(said).toMatch(/^(\d+\.\d+\.\d+\n){2}1\nended with 0\n$/);
+});
+
+test("the man page has every command and flag, and groff renders it without a warning", async () => {
+  const page = join(folder, "archive/cocoon-net/share/man/man8/cocoon-net.8");
+  const { stdout, stderr } = await attempt([
+    "groff",
+    "-man",
+    "-ww",
+    "-Tutf8",
+    "-P-cbou",
+    "-rLL=200n",
+    page,
+  ]);
+  expect(stderr).toBe("");
+  for (const command of leafCommands())
+    for (const text of [
+      fullName(command),
+      ...command.options.filter(({ hidden }) => !hidden).map(({ flags }) => flags),
+    ])
+      expect(stdout.includes(text), text).toBe(true);
 });
 
 test("names every bundled part with its licence", () => {

@@ -1,7 +1,7 @@
 // What systemctl does with our unit, where no systemd runs: ExecStart= under the unit's confinement, started once it is ready.
 
 import { existsSync } from "node:fs";
-import { mkdir, readFile } from "node:fs/promises";
+import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { Running } from "#test/kit/process.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
@@ -11,6 +11,7 @@ import { NOTIFY_SOCKET } from "./service-host.ts";
 import { parseUnit } from "./unit-file.ts";
 
 const UNIT = "/etc/systemd/system/cocoon-net.service";
+const ENABLED = "/etc/systemd/system/multi-user.target.wants/cocoon-net.service";
 
 export interface UnitMachine {
   /** A path of the machine, as the test's own process reaches it. */
@@ -21,6 +22,8 @@ export interface UnitMachine {
 export type Systemctl = AsyncDisposable & {
   /** Throws for a command that it does not know, and where the service does not do what is asked. */
   run(command: string): Promise<void>;
+  /** What the service has logged since its last start. */
+  log(): string;
 };
 
 /** `notify` is where the machine's NOTIFY_SOCKET lies, as the test's own process can make it. */
@@ -33,6 +36,7 @@ export async function systemctlOf(
   let service: Running | undefined;
 
   async function start(): Promise<void> {
+    if (service !== undefined && service.exit() === undefined) return;
     const unit = parseUnit(await readFile(machine.path(UNIT), "utf8"));
     const settings = unit.get("Service") ?? new Map<string, string[]>();
     for (const path of unit.get("Unit")?.get("AssertPathExists") ?? [])
@@ -42,7 +46,7 @@ export async function systemctlOf(
     const confinement = confinementOf(settings);
     // systemd makes the folders that a unit calls its own.
     for (const folder of confinement.writable)
-      await mkdir(machine.path(folder), { recursive: true });
+      await mkdir(machine.path(folder.replace(/^-/, "")), { recursive: true });
     const started = machine.confine(confinement, command, { NOTIFY_SOCKET });
     service = started;
     await waitFor(
@@ -60,13 +64,32 @@ export async function systemctlOf(
       throw new Error(`it ended with ${ended.code}:\n${ended.stderr}`);
   }
 
+  async function reload(): Promise<void> {
+    const settings =
+      parseUnit(await readFile(machine.path(UNIT), "utf8")).get("Service") ?? new Map();
+    const script = ["/bin/sh", "-ec", settings.get("ExecReload").join("\n")];
+    const { code, stdout, stderr } = await machine.confine(confinementOf(settings), script, {
+      MAINPID: String(service?.pid),
+    }).exited;
+    if (code !== 0) throw new Error(`the reload failed:\n${stdout}${stderr}`);
+  }
+
   return {
+    log: () => `${service?.stdout()}${service?.stderr()}`,
     async run(command) {
       switch (command) {
         // The unit is read at each start.
         case "systemctl daemon-reload":
           return;
+        case "systemctl reload cocoon-net":
+          return reload();
+        case "systemctl disable --now cocoon-net":
+          await rm(machine.path(ENABLED), { force: true });
+          return stop();
         case "systemctl enable --now cocoon-net":
+          await mkdir(dirname(machine.path(ENABLED)), { recursive: true });
+          await writeFile(machine.path(ENABLED), "");
+          return start();
         case "systemctl start cocoon-net":
           return start();
         case "systemctl stop cocoon-net":

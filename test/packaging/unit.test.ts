@@ -24,7 +24,10 @@ describe("cocoon-net.service", () => {
     await using folder = await temporaryFolder();
     const unit = join(folder.path, "cocoon-net.service");
     // The command is not installed on the machine that tests.
-    const text = (await readFile(UNIT, "utf8")).replace("/usr/local/bin/cocoon-net", "/bin/true");
+    const text = (await readFile(UNIT, "utf8")).replaceAll(
+      "/usr/local/bin/cocoon-net",
+      "/bin/true",
+    );
     await writeFile(unit, text);
     expect(await verify(unit)).toBe("");
     await writeFile(unit, text.replace("NoNewPrivileges", "NoMorePrivileges"));
@@ -37,7 +40,7 @@ describe("cocoon-net.service", () => {
     const added = join(folder.path, "cocoon-net.service.d/added.conf");
     const page = readFileSync(resolve(import.meta.dirname, "../../docs/moves.md"), "utf8");
     const [, additions = ""] = /```ini\n(.*?)```/s.exec(page) ?? [];
-    const installed = (text: string) => text.replace("/usr/local/bin/cocoon-net", "/bin/true");
+    const installed = (text: string) => text.replaceAll("/usr/local/bin/cocoon-net", "/bin/true");
     await mkdir(join(folder.path, "cocoon-net.service.d"));
     await writeFile(unit, installed(await readFile(UNIT, "utf8")));
     await writeFile(added, installed(additions));

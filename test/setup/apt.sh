@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs the Debian or Ubuntu packages that are missing for `demo`, `cluster`, `test` or `full`, and nothing else; no service is started.
+# Installs the Debian or Ubuntu packages that are missing for `demo`, `cluster`, `test`, `package` or `full`, and nothing else; no service is started.
 set -eu
 here=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
 PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
@@ -66,16 +66,22 @@ install_quietly() {
     -o "DPkg::Lock::Timeout=$LOCK_WAIT_SECONDS" $1
 }
 
+finish() {
+  [ "$1" = package ] || "$here/busybox.sh" >/dev/null
+  exit 0
+}
+
 case ${1:-} in
   demo) lists="$here/packages.demo" ;;
   cluster) lists="$here/packages.demo $here/packages.cluster" ;;
   test) lists="$here/packages.demo $here/packages.cluster $here/packages.test" ;;
-  full) lists="$here/packages.full" ;;
-  *) fail "usage: apt.sh demo|cluster|test|full" ;;
+  package) lists="$here/packages.package" ;;
+  full) lists="$here/packages.package $here/packages.full" ;;
+  *) fail "usage: apt.sh demo|cluster|test|package|full" ;;
 esac
 # shellcheck disable=SC2086 # the paths are words
 rows=$(missing_rows $lists)
-[ -n "$rows" ] || exec "$here/busybox.sh" >/dev/null
+[ -n "$rows" ] || finish "$1"
 command -v apt-get >/dev/null || fail "no apt-get here; install by hand: $(echo $rows)"
 [ "$(id -u)" = 0 ] || fail "needs root to install: $(echo $rows); run it as root, or install them yourself"
 # Old lists name packages that the distribution's servers no longer have.
@@ -88,4 +94,4 @@ install_quietly "$chosen"
 # shellcheck disable=SC2086 # the paths are words
 left=$(missing_rows $lists)
 [ -z "$left" ] || fail "installed, yet still missing what these bring: $(echo $left)"
-"$here/busybox.sh" >/dev/null
+finish "$1"
