@@ -85,8 +85,9 @@ bench-compare: setup ## Build another revision too and print ratios: make bench-
 fuzz: setup build ## Fuzz packets, requests and calls at length (as root)
 	@node test/fuzz/long.ts
 
-package: build ## Make the .tar.gz, the .deb and the image of `cocoon-net serve` in dist
-	@npm run --silent package
+package: build ## Make the archives and the .deb for x86-64 and arm64, and both container images, in dist
+	@test/setup/apt.sh package
+	@npm run --silent package -- --arm64
 
 clean: ## Remove what a build made; packages and kernel stay
 	@rm -rf dist

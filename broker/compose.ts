@@ -88,7 +88,7 @@ export async function startBroker(
   const held = opened.move();
   return {
     run: (signal) => serve({ ...host, ...node }, signal),
-    reload: (readConfig) => host.served.reload(readConfig),
+    reload: (readConfig) => host.served.reload(async () => withGuestChecks(await readConfig())),
     async [Symbol.asyncDispose]() {
       // The clock may have been set a moment ago.
       mirroring.touch(["SWEEP"]);

@@ -35,6 +35,7 @@ import { statusCommand } from "#cli/commands/status.ts";
 import { storeCommand } from "#cli/commands/store.ts";
 import { takeoverCommand } from "#cli/commands/takeover.ts";
 import { teardownCommand } from "#cli/commands/teardown.ts";
+import { uninstallCommand } from "#cli/commands/uninstall.ts";
 import { whyCommand } from "#cli/commands/why.ts";
 import type { Context } from "./context.ts";
 
@@ -72,7 +73,14 @@ const commands: Readonly<Record<string, readonly ((context: Context) => Command)
     deleteCommand,
   ],
   "Find and mend trouble:": [doctorCommand, fsckCommand, backupCommand, restoreCommand],
-  "Also:": [teardownCommand, configCommand, completionCommand, helpCommand, versionCommand],
+  "Also:": [
+    teardownCommand,
+    uninstallCommand,
+    configCommand,
+    completionCommand,
+    helpCommand,
+    versionCommand,
+  ],
 };
 
 export function buildProgram(context: Context): Command {

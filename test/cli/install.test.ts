@@ -71,7 +71,9 @@ describe("install", () => {
     using place = prepared();
     expect(await runCommand(place.args)).toMatchObject({
       code: 0,
-      err: expect.stringMatching(/^done: 4 put in place, 1 as they were\nnext: .*daemon-reload/),
+      err: expect.stringMatching(
+        /^done: 4 changed, 1 up to date\nnext: .*adopt .*--manage-iptables/,
+      ),
     });
     expect(readlinkSync(place.at("bin/cocoon-net"))).toBe(place.at("dist/cocoon-net"));
     expect(readFileSync(place.at("cni/cocoon-ipam"), "utf8")).toBe("this is cocoon-ipam");
