@@ -99,6 +99,11 @@ export async function startBroker(
   };
 }
 
+const withGuestChecks = async (asked: Config) => ({
+  ...asked,
+  ...(await chooseGuestChecks(asked)),
+});
+
 /** Nothing on the node is changed yet, but that no other broker can start. */
 async function open(
   asked: Config,
@@ -106,7 +111,7 @@ async function open(
   signal: AbortSignal,
   opened: AsyncDisposableStack,
 ) {
-  const config = { ...asked, ...(await chooseGuestChecks(asked)) };
+  const config = await withGuestChecks(asked);
   // Refuses an exposed page before anything is changed.
   webListenerOf(config);
   const clock = createSteadyClock(given);
