@@ -2,6 +2,7 @@
 
 import type { Keys } from "./keys.ts";
 import type { StoreFinding } from "./store-finding.ts";
+import type { StoreUsage } from "./store-usage.ts";
 import type { Store, StoreSurroundings } from "./store.ts";
 
 export interface CentralStore {
@@ -11,6 +12,23 @@ export interface CentralStore {
   readonly servers: readonly string[];
   /** What the backend alone can find out about its server; absent where there is none. */
   readonly inspect?: () => Promise<readonly StoreFinding[]>;
+  /** Throws `store-refused` if the server is known to lose data. Existing clusters are not asked. */
+  readonly refuseUnfit?: () => Promise<void>;
+  /** How full the server is; undefined where it has no limit. */
+  readonly usage?: () => Promise<StoreUsage | undefined>;
+  /** Filters changes on the server, for `subscribe`. Absent where the client filters. */
+  readonly subscribe?: (interest: Interest, signal: AbortSignal) => Subscription;
 }
+
+/** The changes that a subscriber wants. */
+export interface Interest {
+  readonly keys: readonly string[];
+  readonly prefixes: readonly string[];
+  /** Prefixes under which only deletions matter. */
+  readonly deletedUnder: readonly string[];
+}
+
+/** Yields an empty list once it is in force, then the keys that change. Ends or throws when it may have missed a change. */
+export type Subscription = AsyncIterable<readonly string[]>;
 
 export type Backend = (address: string, surroundings: StoreSurroundings) => Promise<CentralStore>;

@@ -14,6 +14,8 @@ export const openBackend: Backend = async (address, surroundings) => {
     store,
     keys: new Keys("", parsed.prefix),
     servers: parsed.members,
+    subscribe: store.subscribe,
+    usage: store.usage,
     inspect: () => inspectEtcdStore(parsed),
   };
 };

@@ -3,6 +3,7 @@
 import { type ChannelCredentials, Client, type ClientOptions, credentials } from "@grpc/grpc-js";
 import { BrokerError, asError } from "#core/errors.ts";
 import { MAX_KEY, MAX_PAGE, MAX_VALUE } from "#cluster/store.ts";
+import { decodeText } from "#state/decode-text.ts";
 import { readBytes } from "#state/read-bounded.ts";
 import type { EtcdAddress } from "./address.ts";
 
@@ -13,8 +14,8 @@ const MAX_FRAME = 128;
 const CLIENT_OPTIONS: ClientOptions = {
   // A page of the largest entries.
   "grpc.max_receive_message_length": MAX_PAGE * (MAX_KEY + MAX_VALUE + MAX_FRAME),
-  // etcd ends connections that ask more often than every 5 s; a shorter wait drops sound ones on a busy machine.
-  "grpc.keepalive_time_ms": 10_000,
+  // Calls, renewals and watches find a dead connection sooner by their own limits. A ping costs etcd about as much as a renewal.
+  "grpc.keepalive_time_ms": 300_000,
   "grpc.keepalive_timeout_ms": 20_000,
   // Trying again is ours: only we know what may be asked twice.
   "grpc.enable_retries": 0,
@@ -39,14 +40,14 @@ export async function passwordOf({ login }: EtcdAddress): Promise<string> {
   if (login === undefined) return "";
   if ("passwordFile" in login) {
     const text = await secretOf(login.passwordFile);
-    return text?.toString("utf8").replace(/\r?\n$/, "") ?? "";
+    return text === undefined ? "" : decodeText(text).replace(/\n$/, "");
   }
   const password = process.env[login.passwordVariable];
   if (password === undefined) throw unreadable(`$${login.passwordVariable}`, "it is not set");
   return password;
 }
 
-async function secretOf(path: string | undefined): Promise<Buffer | undefined> {
+export async function secretOf(path: string | undefined): Promise<Buffer | undefined> {
   if (path === undefined) return undefined;
   try {
     const found = await readBytes(path, MAX_SECRET);

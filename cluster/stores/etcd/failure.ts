@@ -15,6 +15,7 @@ const PASSING: readonly status[] = [
 /** etcd's words where its code alone says too little. */
 const BUSY = "too many requests";
 const OLD_TOKEN = /invalid auth token|revision of auth store is old/;
+const LEARNER = "not supported for learner";
 const NO_LOGIN = "authentication is not enabled";
 const NO_LEASE = "requested lease not found";
 /** grpc-js' words for a call that waited for a connection until its end. */
@@ -23,7 +24,7 @@ const NEVER_SENT =
 
 const HINTS: Partial<Record<status, string>> = {
   [status.PERMISSION_DENIED]:
-    "grant the user's role readwrite on the store's prefix, without a slash at its end",
+    "use a user whose role has readwrite on the store's prefix, without a slash at its end (docs/cluster.md)",
   [status.RESOURCE_EXHAUSTED]:
     "compact and defragment etcd or raise its quota, then run: etcdctl alarm disarm",
   [status.INVALID_ARGUMENT]: "check user= and password-file= of the store's address",
@@ -32,9 +33,9 @@ const HINTS: Partial<Record<status, string>> = {
 export const isBusy = (thrown: unknown): boolean =>
   isServiceError(thrown) && thrown.details.includes(BUSY);
 export const isPassing = (error: ServiceError): boolean =>
-  PASSING.includes(error.code) || isBusy(error);
+  PASSING.includes(error.code) || isBusy(error) || error.details.includes(LEARNER);
 export const wasSent = ({ code, details }: ServiceError): boolean =>
-  PASSING.includes(code) && !NEVER_SENT.test(details);
+  PASSING.includes(code) && !NEVER_SENT.test(details) && !details.includes(LEARNER);
 export const isLate = (thrown: unknown): boolean =>
   isServiceError(thrown) && thrown.code === status.DEADLINE_EXCEEDED;
 export const needsLogin = ({ code, details }: ServiceError): boolean =>

@@ -3,9 +3,12 @@
 import { BrokerError, asError } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import type { StoreFinding } from "#cluster/store-finding.ts";
+import { judgeUsage } from "#cluster/store-usage.ts";
 import type { EtcdAddress } from "./address.ts";
 import { call } from "./call.ts";
-import { connect } from "./connect.ts";
+import { connect, passwordOf } from "./connect.ts";
+import { createLogin } from "./login.ts";
+import { usageReader } from "./usage.ts";
 import type { Response } from "./wire.ts";
 
 const LIMIT: Millis = 5 * SECOND;
@@ -19,25 +22,55 @@ const ok = (detail: string): Judgement => ({ state: "ok", detail, remedy: "" });
 
 /** Throws when no member answers. */
 export async function inspectEtcdStore(address: EtcdAddress): Promise<readonly StoreFinding[]> {
-  const asked = await Promise.allSettled(address.members.map((member) => ask(address, member)));
+  const token = await tokenFor(address);
+  const asked = await Promise.allSettled(
+    address.members.map((member) => ask(address, member, token)),
+  );
   const silent = address.members.filter((_, index) => asked[index]?.status === "rejected");
   const answers = asked.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
   if (answers.length === 0) {
     const why = asked.flatMap((one) => (one.status === "rejected" ? asError(one.reason) : []));
     throw new BrokerError("store-unavailable", `etcd does not answer: ${why[0]?.message}`);
   }
+  const fullest = answers.reduce((one, other) =>
+    Number(other.dbSize) > Number(one.dbSize) ? other : one,
+  );
   return [
     { check: "version", ...judgeVersions(answers) },
     { check: "members", ...judgeMembers(answers, silent) },
     { check: "alarms", ...judgeAlarms(answers) },
+    { check: "space", ...judgeUsage(await usageReader(address)(fullest)) },
     { check: "rights", ...judgeAccess(address) },
   ];
 }
 
-async function ask(address: EtcdAddress, member: string): Promise<Status> {
+/** etcd 3.6 and late 3.5 answer Status only to a user. A learner logs nobody in, so any member's token is taken. */
+async function tokenFor(address: EtcdAddress): Promise<string | undefined> {
+  if (address.login === undefined) return undefined;
+  const logins = address.members.map(async (member) => {
+    const client = await connect(address, member);
+    const login = createLogin(address.login?.user, () => passwordOf(address));
+    return login
+      .token(client, { limit: LIMIT, signal: AbortSignal.timeout(LIMIT) })
+      .finally(() => client.close());
+  });
+  // Without a token each member's own refusal is reported.
+  return Promise.any(logins).catch(() => undefined);
+}
+
+async function ask(
+  address: EtcdAddress,
+  member: string,
+  token: string | undefined,
+): Promise<Status> {
   const client = await connect(address, member);
   try {
-    return await call(client, "Status", {}, { limit: LIMIT, signal: AbortSignal.timeout(LIMIT) });
+    return await call(
+      client,
+      "Status",
+      {},
+      { token, limit: LIMIT, signal: AbortSignal.timeout(LIMIT) },
+    );
   } finally {
     client.close();
   }
@@ -88,9 +121,9 @@ function judgeAlarms(answers: readonly Status[]): Judgement {
 
 const judgeAccess = ({ login, tls }: EtcdAddress): Judgement =>
   login !== undefined || tls?.cert !== undefined
-    ? ok("we show who we are")
+    ? ok("this client authenticates")
     : {
         state: "warning",
-        detail: "whoever reaches this etcd can change every node's entries",
-        remedy: "let etcd ask for certificates or users, with a role for each kind of reader",
+        detail: "any client that reaches this etcd can change every node's entries",
+        remedy: "turn on authentication, with the roles in docs/cluster.md",
       };

@@ -1,6 +1,7 @@
 // The one stream over which all sessions are kept alive.
 
 import type { Millis } from "#core/time.ts";
+import { isServiceError, needsLogin } from "./failure.ts";
 import type { Members, Stream } from "./members.ts";
 
 export interface Keepalive {
@@ -31,31 +32,42 @@ export function createKeepalive(members: Members, signal: AbortSignal): Keepaliv
     };
     stream.frames
       .on("data", ({ ID, TTL }: { ID: string; TTL: string }) => waiting.get(ID)?.(Number(TTL)))
-      .on("error", ({ message }) => end(message))
-      .on("end", () => end("etcd ended the stream"));
+      .on("error", (error) => (isExpired(error) ? reject(error) : end(error.message)))
+      .on("status", ({ code }: { code: number }) => {
+        if (code === 0) end("etcd ended the stream");
+      });
     return { stream, waiting, broken, end };
   }
 
+  async function renew(lease: string, limit: Millis): Promise<number> {
+    const mine = (line ??= connect());
+    let timer: NodeJS.Timeout | undefined;
+    try {
+      const { stream, waiting, broken, end } = await mine;
+      const { promise: answered, resolve } = Promise.withResolvers<number>();
+      timer = setTimeout(end, limit, `no answer within ${limit} ms`);
+      waiting.set(lease, resolve);
+      stream.frames.write({ ID: lease });
+      const seconds = await Promise.race([answered, broken]);
+      waiting.delete(lease);
+      return seconds;
+    } catch (thrown) {
+      // The next one to ask goes to another member.
+      if (line === mine) line = undefined;
+      throw thrown;
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
   return {
-    async renew(lease, limit) {
-      const mine = (line ??= connect());
-      let timer: NodeJS.Timeout | undefined;
-      try {
-        const { stream, waiting, broken, end } = await mine;
-        const { promise: answered, resolve } = Promise.withResolvers<number>();
-        timer = setTimeout(end, limit, `no answer within ${limit} ms`);
-        waiting.set(lease, resolve);
-        stream.frames.write({ ID: lease });
-        const seconds = await Promise.race([answered, broken]);
-        waiting.delete(lease);
-        return seconds;
-      } catch (thrown) {
-        // The next one to ask goes to another member.
-        if (line === mine) line = undefined;
+    // etcd 3.6 and late 3.5 check the stream's token at each renewal. The next stream logs in again.
+    renew: (lease, limit) =>
+      renew(lease, limit).catch((thrown: unknown) => {
+        if (isExpired(thrown)) return renew(lease, limit);
         throw thrown;
-      } finally {
-        clearTimeout(timer);
-      }
-    },
+      }),
   };
 }
+
+const isExpired = (thrown: unknown): boolean => isServiceError(thrown) && needsLogin(thrown);

@@ -7,6 +7,9 @@ import type { Marks } from "./transaction.ts";
 /** Each lease takes marks for half of this time, so every mark stays for ten minutes at least. */
 const LEASE: Millis = 20 * MINUTE;
 
+/** For a user other than root, etcd checks the rights to every key of a lease at each put. */
+const MAX_MARKS = 256;
+
 export interface MarkKeeper {
   current(): Promise<Marks>;
   /** etcd has acknowledged this mark, which the lease holds. */
@@ -21,14 +24,17 @@ export function keepMarks(
 ): MarkKeeper {
   let granting: Promise<string> | undefined;
   let until: Millis = 0;
+  let count = 0;
   let latest: { readonly mark: string; readonly lease: string } | undefined;
 
   return {
     async current() {
-      if (granting === undefined || clock.boottime() >= until) {
+      if (granting === undefined || clock.boottime() >= until || count >= MAX_MARKS) {
+        count = 0;
         until = clock.boottime() + LEASE / 2;
         granting = grant(LEASE / SECOND);
       }
+      count++;
       const asked = granting;
       try {
         const lease = await asked;

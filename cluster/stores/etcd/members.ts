@@ -33,6 +33,8 @@ export interface AskOptions {
 
 export interface Stream<Call extends StreamCall> {
   readonly frames: ClientDuplexStream<Request<Call>, Response<Call>>;
+  /** Aborts when any caller gives up on the stream's member. */
+  readonly abandoned: AbortSignal;
   /** Ends it, and what is asked next goes to another member. */
   leave(): void;
   end(): void;
@@ -49,11 +51,12 @@ export interface Members {
   close(): void;
 }
 
-/** `connect` is called again for each new connection. */
+/** `connect` is called again for each new connection. `diagnose` may know why a member drops connections. */
 export function createMembers(
   names: readonly string[],
   connect: (member: string) => Promise<Client>,
   login: Login,
+  diagnose: (member: string) => Promise<BrokerError | undefined> = async () => undefined,
 ): Members {
   // Not the first one for everybody.
   let index = randomInt(names.length);
@@ -65,10 +68,13 @@ export function createMembers(
     return client;
   };
   let current = open();
+  let abandoning = new AbortController();
   const leave = (left: Promise<Client>): void => {
     if (left !== current || isClosed) return;
     index = (index + 1) % names.length;
     current = open();
+    abandoning.abort();
+    abandoning = new AbortController();
     close(left);
   };
 
@@ -106,6 +112,8 @@ export function createMembers(
             if (mayBeDone) break;
             throw refusal(thrown);
           }
+          // A short-lived token may expire again while other members are tried.
+          isLoggedInAnew = false;
           mayBeDone ||= changes && isAsked && wasSent(thrown);
           if (wasSent(thrown)) limit *= 2;
           // What was left meanwhile takes no question any more.
@@ -115,15 +123,24 @@ export function createMembers(
           await delay(ROUND_REST, undefined, { signal }).catch(() => undefined);
       }
     }
-    throw unanswered(cause, mayBeDone);
+    const isDropped = !mayBeDone && !signal.aborted && !isLate(cause);
+    throw (
+      (isDropped ? await diagnose(names[index] ?? "") : undefined) ?? unanswered(cause, mayBeDone)
+    );
   }
 
   return {
     ask,
     async stream(name, signal) {
       const connection = current;
+      const abandoned = abandoning.signal;
       const client = await connection;
-      const token = await login.token(client, { signal, limit: FIRST_LIMIT });
+      const token = await login
+        .token(client, { signal, limit: FIRST_LIMIT })
+        .catch((thrown: unknown) => {
+          leave(connection);
+          throw thrown;
+        });
       const metadata = withToken(token);
       // Who is cut off from the other members would go on in silence.
       metadata.set("hasleader", "true");
@@ -136,12 +153,16 @@ export function createMembers(
       );
       const end = (): void => frames.cancel();
       // Whoever reads the frames sees an error too; behind the last reader nobody needs it.
-      frames.on("error", () => signal.removeEventListener("abort", end));
+      frames.on("error", (error) => {
+        signal.removeEventListener("abort", end);
+        if (isServiceError(error) && needsLogin(error)) login.forget();
+      });
       signal.addEventListener("abort", end, { once: true });
       // The reader may have gone while the connection was made.
       if (signal.aborted) end();
       return {
         frames,
+        abandoned,
         end,
         leave() {
           end();
@@ -170,7 +191,9 @@ function unanswered(cause: Error | undefined, mayBeDone: boolean): BrokerError {
         cause,
       })
     : new BrokerError("store-unavailable", `etcd does not answer${why}`, {
-        hint: "see whether its members run and can be reached; nodes serve without it",
+        hint: why.includes("certificate")
+          ? "check ca=, cert= and key= in --store: ca= must name the authority that signed etcd's certificate"
+          : "check that its members run and can be reached; nodes serve without it",
         cause,
       });
 }

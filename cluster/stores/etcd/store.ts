@@ -1,6 +1,7 @@
 // The central store in etcd: the port's methods, each as one question.
 
 import { BrokerError } from "#core/errors.ts";
+import type { CentralStore } from "#cluster/central-store.ts";
 import { checkTransaction } from "#cluster/check-transaction.ts";
 import {
   type Entry,
@@ -24,19 +25,27 @@ import { createLogin } from "./login.ts";
 import { createMembers } from "./members.ts";
 import { keepSession } from "./sessions.ts";
 import { createSpace } from "./space.ts";
+import { tlsMismatch } from "./tls-mismatch.ts";
 import { decidedBy, firstOf, readOf, requestOf } from "./transaction.ts";
-import { watch } from "./watch.ts";
+import { usageReader } from "./usage.ts";
+import { subscribeTo, watch } from "./watch.ts";
 
 /** Connects when it is first used: a store that does not answer keeps nobody from starting. */
 export async function openEtcdStore(
   address: EtcdAddress,
   surroundings: StoreSurroundings,
-): Promise<Store> {
+): Promise<Store & Required<Pick<CentralStore, "subscribe" | "usage">>> {
   const { clock, trouble } = surroundings;
   // A file that cannot be read is told now, not when the store is needed.
   await Promise.all([credentialsOf(address), passwordOf(address)]);
   const login = createLogin(address.login?.user, () => passwordOf(address));
-  const members = createMembers(address.members, (member) => connect(address, member), login);
+  const members = createMembers(
+    address.members,
+    (member) => connect(address, member),
+    login,
+    (member) => tlsMismatch(address, member),
+  );
+  const usageOf = usageReader(address);
   const closing = new AbortController();
   const { signal } = closing;
   const keepalive = createKeepalive(members, signal);
@@ -152,6 +161,9 @@ export async function openEtcdStore(
         from,
       ),
     session,
+    subscribe: (interest, until) =>
+      subscribeTo({ members, space, signal: AbortSignal.any([signal, until]) }, interest),
+    usage: async () => usageOf(await members.ask("Status", {}, { signal })),
     async [Symbol.asyncDispose]() {
       closing.abort();
       members.close();

@@ -2,7 +2,8 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import { BrokerError, asError, toBrokerError } from "#core/errors.ts";
-import { type Millis, SECOND } from "#core/time.ts";
+import { MINUTE, type Millis, SECOND } from "#core/time.ts";
+import type { Interest, Subscription } from "#cluster/central-store.ts";
 import type { Observation, Observed, Revision } from "#cluster/store.ts";
 import type { Members, Stream } from "./members.ts";
 import type { Space } from "./space.ts";
@@ -14,6 +15,10 @@ const FIRST_REST: Millis = 100;
 const LONGEST_REST: Millis = 5 * SECOND;
 /** etcd's number for an event that deletes. */
 const DELETE = 1;
+/** etcd's number for the filter that leaves out puts. */
+const NO_PUT = 0;
+/** Every node holds a subscription all the time. It relies on the node's renewals to find a dead member. */
+const SUBSCRIBER_SILENCE: Millis = 10 * MINUTE;
 const RESTART: Observation = { restart: true };
 
 export interface Watching {
@@ -95,8 +100,41 @@ async function* observe(
   }
 }
 
+/** All watchers share one stream. They start at the current revision, so compaction does not affect them. */
+export async function* subscribeTo(
+  { members, space, signal }: Pick<Watching, "members" | "space" | "signal">,
+  { keys, prefixes, deletedUnder }: Interest,
+): Subscription {
+  const requests = [
+    ...keys.map((key) => ({ key: space.keyOf(key) })),
+    ...prefixes.map((prefix) => space.rangeOf(prefix)),
+    ...deletedUnder.map((prefix) => ({ ...space.rangeOf(prefix), filters: [NO_PUT] })),
+  ];
+  // Finds a member that answers, and renews the token.
+  await members.ask("Range", { key: space.keyOf("/") }, { signal });
+  const stream = await members.stream("Watch", signal);
+  const end = (): void => stream.end();
+  stream.abandoned.addEventListener("abort", end);
+  try {
+    if (stream.abandoned.aborted) return;
+    for (const create_request of requests) stream.frames.write({ create_request });
+    let pending = requests.length;
+    for await (const frame of framesOf(stream, SUBSCRIBER_SILENCE)) {
+      if (frame.canceled) return;
+      if (frame.created && --pending === 0) yield [];
+      if (frame.events.length > 0) yield frame.events.map((event) => observedOf(space, event).key);
+    }
+  } finally {
+    stream.abandoned.removeEventListener("abort", end);
+    stream.end();
+  }
+}
+
 /** Only the time in which we wait counts as silence, not that in which the reader is busy. */
-async function* framesOf(stream: Stream<"Watch">): AsyncGenerator<Response<"Watch">, void, void> {
+async function* framesOf(
+  stream: Stream<"Watch">,
+  silence: Millis = SILENCE,
+): AsyncGenerator<Response<"Watch">, void, void> {
   const frames = stream.frames[Symbol.asyncIterator]();
   for (;;) {
     let isAsked = false;
@@ -104,7 +142,7 @@ async function* framesOf(stream: Stream<"Watch">): AsyncGenerator<Response<"Watc
       if (isAsked) stream.leave();
       else stream.frames.write({ progress_request: {} });
       isAsked = true;
-    }, SILENCE);
+    }, silence);
     const next: IteratorResult<Response<"Watch">, unknown> = await frames
       .next()
       .finally(() => clearInterval(timer));

@@ -60,6 +60,11 @@ export function parseRedisAddress(text: string): RedisAddress {
   const [database = "0", ...rest] = segments;
   if (!/^\d{1,4}$/.test(database) || rest.length > 0)
     refuse("may end with the number of a database only");
+  const tlsOption = ["ca", "cert", "key"].find((name) => new URLSearchParams(query).has(name));
+  if (tlsOption !== undefined && parts["scheme"] !== "rediss")
+    refuse(
+      `has ${tlsOption}=, but its scheme means no TLS: write rediss${sentinel ? "+sentinel" : ""}://`,
+    );
   return {
     servers,
     ...(master === undefined ? {} : { master: decodeURIComponent(master) }),

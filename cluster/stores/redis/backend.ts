@@ -3,12 +3,19 @@
 import { Keys } from "#cluster/keys.ts";
 import type { Backend } from "#cluster/central-store.ts";
 import { parseRedisAddress } from "./address.ts";
-import { inspectRedisStore } from "./inspect.ts";
+import { inspectRedisStore, refuseUnfitRedis } from "./inspect.ts";
 import { openRedisStore } from "./open.ts";
 
 export const openBackend: Backend = async (address, surroundings) => {
   const parsed = parseRedisAddress(address);
   const store = await openRedisStore(parsed, surroundings);
   const servers = parsed.servers.map(({ host, port }) => `${host}:${port}`);
-  return { store, keys: new Keys(), servers, inspect: () => inspectRedisStore(parsed) };
+  return {
+    store,
+    keys: new Keys(),
+    servers,
+    usage: store.usage,
+    refuseUnfit: () => refuseUnfitRedis(parsed),
+    inspect: () => inspectRedisStore(parsed),
+  };
 };

@@ -1,15 +1,18 @@
 // One connection to one Redis server. It is never mended: whoever needs it makes another, and knows what got no answer.
 
-import { readFile } from "node:fs/promises";
+import { isIP } from "node:net";
 import { createClient } from "redis";
 import { BrokerError, asError } from "#core/errors.ts";
 import { SECOND, type Millis } from "#core/time.ts";
+import { readBounded } from "#state/read-bounded.ts";
 import type { RedisAddress, Server } from "./address.ts";
 import { faultOf, unavailable } from "./fault.ts";
 
 const CONNECT_LIMIT = 3 * SECOND;
 /** Commands without an answer on one connection. */
 const MAX_WAITING = 10_000;
+/** Bytes of a password file or a bundle of certificates. */
+const MAX_FILE = 4 * 2 ** 20;
 
 export interface Connection extends Disposable {
   /** For messages. */
@@ -39,8 +42,10 @@ export async function connectTo(
   database = 0,
 ): Promise<Connection> {
   const server = `${host}:${port}`;
+  // Hosted servers choose their certificate by SNI, which must not be an IP address.
+  const sni = "tls" in tls && isIP(host) === 0 ? { servername: host } : {};
   const client = createClient({
-    socket: { host, port, connectTimeout: CONNECT_LIMIT, reconnectStrategy: false, ...tls },
+    socket: { host, port, connectTimeout: CONNECT_LIMIT, reconnectStrategy: false, ...tls, ...sni },
     ...credentials,
     database,
     RESP: 2,
@@ -91,11 +96,13 @@ async function within<Result>(limit: Millis, work: Promise<Result>): Promise<Res
 async function readOptional(path: string | undefined): Promise<string | undefined> {
   if (path === undefined) return undefined;
   try {
-    return await readFile(path, "utf8");
+    const text = await readBounded(path, MAX_FILE);
+    if (text === undefined) throw new Error("there is no such file");
+    return text;
   } catch (thrown) {
     throw new BrokerError(
       "invalid-config",
-      `a file that --store names: ${asError(thrown).message}`,
+      `cannot read ${path}, a file that --store names: ${asError(thrown).message}`,
       {
         cause: thrown,
         hint: "correct the path, or let this process read it",

@@ -30,7 +30,8 @@ const replicated = (replicas: number): readonly Rule[] =>
         },
       ];
 
-export const SETTINGS_REMEDY = "set that in its configuration (CONFIG SET, then CONFIG REWRITE)";
+export const SETTINGS_REMEDY =
+  "set that in its configuration (CONFIG SET, then CONFIG REWRITE), or in the provider's console";
 
 /** The settings that it lacks, as redis.conf words them; undefined where they may not be read. */
 export async function lackingSettings(
@@ -53,6 +54,12 @@ export async function lackingSettings(
   });
   return lacking.map(({ name, wanted }) => `${name} ${wanted}`);
 }
+
+/** The same from INFO, which hosted servers do not hide. It shows two of the settings. */
+export const lackingByInfo = (fact: (name: string) => string): readonly string[] => [
+  ...(fact("aof_enabled") === "0" ? ["appendonly yes"] : []),
+  ...(["", "noeviction"].includes(fact("maxmemory_policy")) ? [] : ["maxmemory-policy noeviction"]),
+];
 
 /** Why nobody should write to this server. */
 export async function weakness(

@@ -24,6 +24,9 @@ const REMEDIES: Readonly<Record<string, string>> = {
   READONLY: "name the master in --store, not a replica",
 };
 
+const OF_REDIS_CLUSTER = /^(MOVED|ASK|CLUSTERDOWN Hash slot not served)\b|in cluster mode/;
+export const USE_ONE_SERVER = "use a Redis with cluster-enabled no, alone or behind sentinels";
+
 /** The fault of a command that was to go to that server. */
 export function faultOf(thrown: unknown, server: string): BrokerError {
   if (thrown instanceof BrokerError) return thrown;
@@ -34,6 +37,12 @@ export function faultOf(thrown: unknown, server: string): BrokerError {
       return refused(
         `Redis at ${server} is too old: ${message}`,
         "install Redis 7 or newer",
+        thrown,
+      );
+    if (OF_REDIS_CLUSTER.test(message))
+      return refused(
+        `Redis at ${server} is part of a Redis Cluster, which is not supported: ${message}`,
+        USE_ONE_SERVER,
         thrown,
       );
     const [word = ""] = message.split(" ", 1);

@@ -1,16 +1,17 @@
 // What `cocoon-net store check` can learn from a Redis itself.
 
+import { toBrokerError } from "#core/errors.ts";
 import type { StoreFinding } from "#cluster/store-finding.ts";
 import { SECOND } from "#core/time.ts";
+import { type StoreUsage, judgeUsage } from "#cluster/store-usage.ts";
 import type { RedisAddress } from "./address.ts";
 import { connectTo, readAccess } from "./connection.ts";
-import { SETTINGS_REMEDY, lackingSettings } from "./durability.ts";
+import { SETTINGS_REMEDY, lackingByInfo, lackingSettings } from "./durability.ts";
+import { USE_ONE_SERVER, refused } from "./fault.ts";
 import { findMaster } from "./master.ts";
 
 const LIMIT = 5 * SECOND;
 const OLDEST_RELEASE = 7;
-/** Part of the memory it may use from which on that is worth a word. */
-const NEARLY_FULL = 0.8;
 
 type Judgement = Omit<StoreFinding, "check">;
 const ok = (detail: string): Judgement => ({ state: "ok", detail, remedy: "" });
@@ -30,19 +31,28 @@ export async function inspectRedisStore(address: RedisAddress): Promise<readonly
   const access = await readAccess(address);
   using connection = await connectTo(await findMaster(address, access, 0), access);
   const [info] = await connection.send([["INFO"]], LIMIT);
-  const facts = new Map(
-    [...String(info).matchAll(/^(\w+):(.*?)\r?$/gm)].map(([, name = "", value = ""]) => [
-      name,
-      value,
-    ]),
-  );
-  const fact = (name: string): string => facts.get(name) ?? "";
-  const lacking = await lackingSettings(connection, address.replicas);
+  const fact = factsIn(info);
+  const [configured, shown] = [
+    await lackingSettings(connection, address.replicas),
+    lackingByInfo(fact),
+  ];
+  const lacking = shown.length === 0 ? configured : [...new Set([...(configured ?? []), ...shown])];
   return [
     { check: "version", ...judgeVersion(fact("redis_version")) },
     { check: "durability", ...judgeSettings(lacking) },
     { check: "disk", ...judgeDisk(fact("aof_last_write_status")) },
-    { check: "memory", ...judgeMemory(Number(fact("used_memory")), Number(fact("maxmemory"))) },
+    { check: "memory", ...judgeUsage(usageIn(info)) },
+    ...(fact("cluster_enabled") === "1"
+      ? [
+          {
+            check: "mode",
+            ...warning(
+              "this server is part of a Redis Cluster: the store stops when its slot moves",
+              USE_ONE_SERVER,
+            ),
+          },
+        ]
+      : []),
     ...(address.replicas === 0
       ? []
       : [
@@ -54,8 +64,8 @@ export async function inspectRedisStore(address: RedisAddress): Promise<readonly
     {
       check: "rights",
       ...warning(
-        "Redis knows no rights on single keys of the store: whoever may write can change every node's",
-        "give those who only look a user without @write; use etcd where a stolen node must not harm others",
+        "Redis has no rights on single fields: any user that may write can change every node's entries",
+        "give readers a user without @write; use etcd where a stolen node must not harm others",
       ),
     },
   ];
@@ -70,7 +80,7 @@ function judgeSettings(lacking: readonly string[] | undefined): Judgement {
   if (lacking === undefined)
     return warning(
       "its settings are hidden from this user",
-      "see in its configuration that it appends and flushes each change before it answers",
+      "check that its configuration has appendfsync always",
     );
   return lacking.length === 0
     ? ok("keeps what it acknowledges")
@@ -82,10 +92,28 @@ const judgeDisk = (status: string): Judgement =>
     ? ok("its last write succeeded")
     : problem(`its last write ended with ${status}`, "look at its disk and its log");
 
-function judgeMemory(used: number, most: number): Judgement {
-  if (most === 0) return ok("has no limit");
-  const part = `${Math.round((100 * used) / most)} % of what it may use`;
-  return used < NEARLY_FULL * most ? ok(part) : warning(part, "raise its maxmemory, or free some");
+function factsIn(info: unknown): (name: string) => string {
+  const lines = [...String(info).matchAll(/^(\w+):(.*?)\r?$/gm)];
+  const facts = new Map(lines.map(([, name = "", value = ""]) => [name, value]));
+  return (name) => facts.get(name) ?? "";
+}
+
+/** From a reply to INFO. */
+export function usageIn(info: unknown): StoreUsage | undefined {
+  const fact = factsIn(info);
+  const [used, quota] = [Number(fact("used_memory")), Number(fact("maxmemory"))];
+  return quota > 0 ? { used, quota, remedy: "raise its maxmemory, or free some" } : undefined;
+}
+
+/** A server that hides INFO as well cannot be judged, and is accepted. */
+export async function refuseUnfitRedis(address: RedisAddress): Promise<void> {
+  const findings = await inspectRedisStore(address).catch((thrown: unknown) => {
+    if (toBrokerError(thrown).code === "store-refused") return [];
+    throw thrown;
+  });
+  const unfit = findings.find(({ check, state }) => check === "durability" && state === "problem");
+  if (unfit !== undefined)
+    throw refused(`no cluster was created: Redis ${unfit.detail}`, unfit.remedy);
 }
 
 /**

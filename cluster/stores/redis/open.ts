@@ -1,5 +1,6 @@
 // The central store in a Redis: a library of functions makes each transaction in one step, this end words the calls.
 
+import type { CentralStore } from "#cluster/central-store.ts";
 import { checkTransaction } from "#cluster/check-transaction.ts";
 import {
   MAX_PAGE,
@@ -12,6 +13,7 @@ import { toBrokerError } from "#core/errors.ts";
 import type { RedisAddress } from "./address.ts";
 import { refused } from "./fault.ts";
 import { createHistory } from "./history.ts";
+import { usageIn } from "./inspect.ts";
 import type { FunctionName } from "./library.ts";
 import { type Link, createLink } from "./link.ts";
 import { type Answer, entriesOf, listOf } from "./reply.ts";
@@ -22,7 +24,7 @@ import { watchChanges } from "./watch.ts";
 export async function openRedisStore(
   address: RedisAddress,
   surroundings: StoreSurroundings,
-): Promise<Store> {
+): Promise<Store & Required<Pick<CentralStore, "usage">>> {
   const history = createHistory(surroundings.trouble);
   const closed = new AbortController();
   const newLink = () => createLink(address, history);
@@ -65,6 +67,7 @@ export async function openRedisStore(
       const { trouble } = surroundings;
       yield* watchChanges({ link, stream, history, look, trouble }, prefix, from, stop);
     },
+    usage: async () => usageIn(await data.ask({ command: ["INFO", "memory"] })),
     session: (seconds) => openSession(sessions, seconds, surroundings, closed.signal),
     async [Symbol.asyncDispose]() {
       closed.abort();
