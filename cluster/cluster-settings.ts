@@ -9,6 +9,7 @@ import type { Keys } from "./keys.ts";
 import type { CentralStore } from "./central-store.ts";
 import { keepPoolsApart } from "./pools-apart.ts";
 import { type ClusterConfig, readClusterConfig, writeClusterConfig } from "./records.ts";
+import { beginRecovery } from "./recovery.ts";
 import { readBlocks } from "./registration.ts";
 import { settle } from "./settle.ts";
 import type { Entry } from "./store.ts";
@@ -41,7 +42,12 @@ export async function createCluster(central: CentralStore, config: ClusterConfig
   const apart = await keepPoolsApart(central, config.parents);
   const value = writeClusterConfig(config);
   const conditions = [{ key: keys.config, is: "absent" }, ...apart.conditions] as const;
-  const outcome = await settle(store, conditions, [{ key: keys.config, value }, ...apart.changes]);
+  const changes = [
+    { key: keys.config, value },
+    ...apart.changes,
+    ...(await beginRecovery(central)),
+  ];
+  const outcome = await settle(store, conditions, changes);
   if (outcome.made) return;
   await refuseSecond(central);
   throw moved();

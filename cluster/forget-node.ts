@@ -1,17 +1,20 @@
 // A node that is gone for good: its blocks and addresses become free for others. Whoever asks for it knows that the machine is off.
 
 import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
+import { BlockIndex } from "#core/cluster/block-index.ts";
 import { isSame } from "#core/cluster/move.ts";
 import { BrokerError } from "#core/errors.ts";
+import type { Identity } from "#core/cluster/membership.ts";
 import type { CentralStore } from "./central-store.ts";
+import { predecessorsOf } from "./predecessors.ts";
 import { readWithin } from "./read-addresses.ts";
 import { FORGOTTEN } from "./read-nodes.ts";
-import { readAddress, readNode } from "./records.ts";
+import { readAddress, readNode, readTombstone } from "./records.ts";
 import { readBlocks } from "./registration.ts";
 import type { NodeMachine } from "#cluster/reclaim/cloud-hands.ts";
 import { readSaga } from "#cluster/reclaim/saga-record.ts";
 import { ownerOf } from "#cluster/moves/move-record.ts";
-import { readMoves } from "#cluster/moves/read-moves.ts";
+import { type KnownMove, readMoves } from "#cluster/moves/read-moves.ts";
 import { type Stray, sendHome, straysOf } from "#cluster/moves/send-home.ts";
 import { settle } from "./settle.ts";
 import {
@@ -36,6 +39,14 @@ export interface Leaving {
   readonly machine: NodeMachine | undefined;
   /** What stands under the node's name, where that is still this machine. */
   readonly record: Entry | undefined;
+  /** No later machine has its name. */
+  readonly isCurrent: boolean;
+  /** Undefined where a later epoch has one already. */
+  readonly tombstone: Identity | undefined;
+  /** Its addresses that are in the middle of a move: the cloud may have them on other machines. */
+  readonly inTransit: readonly KnownMove[];
+  /** That no reclaim of this name has begun or advanced since. */
+  readonly unchanged: Condition;
 }
 
 /**
@@ -48,8 +59,8 @@ export async function planForgetting(
   wanted?: number,
 ): Promise<Leaving> {
   const { store, keys } = central;
-  const [[entry, session, begun], all, moves] = await Promise.all([
-    store.get([keys.nodes(node), keys.sessions(node), keys.reclaim(node)]),
+  const [[entry, session, begun, buried], all, moves] = await Promise.all([
+    store.get([keys.nodes(node), keys.sessions(node), keys.reclaim(node), keys.ended(node)]),
     readBlocks(store, keys),
     readMoves(central),
   ]);
@@ -71,7 +82,10 @@ export async function planForgetting(
       hint: "power the machine off first; its session ends within two minutes after that",
     });
   const blocks = its.map(({ prefix }) => prefix);
-  const { machine, eniIDs = [] } = isCurrent ? (known ?? {}) : {};
+  const about = isCurrent ? known : predecessorsOf(known).find((one) => one.epoch === epoch);
+  const { machine, eniIDs = [], instance = "" } = about ?? {};
+  const last = readTombstone(buried?.value ?? "");
+  const index = new BlockIndex(all);
   const strays = straysOf({ node, epoch }, all);
   const away = new Set(strays.map(({ ip }) => keys.single(ip)));
   const own = its.filter(({ prefix }) => !away.has(keys.block(prefix)));
@@ -98,6 +112,13 @@ export async function planForgetting(
     ],
     machine: machine && { node, machine, eniIDs, blocks: blocks.map(formatPrefix) },
     record: isCurrent ? entry : undefined,
+    isCurrent,
+    tombstone: "value" in last && last.value.epoch >= epoch ? undefined : { epoch, instance },
+    // In a restored store, a move may be older than the address's present owner.
+    inTransit: ended.filter(({ ip }) =>
+      index.around(ip).every((block) => isSame(block, { node, epoch })),
+    ),
+    unchanged: { key: keys.reclaim(node), is: begun?.revision ?? "absent" },
   };
 }
 
@@ -115,7 +136,7 @@ export async function forgetNode(
   guards: readonly Condition[] = [],
 ): Promise<void> {
   const { store, keys } = central;
-  const { node, epoch, strays, deleted, record } = leaving;
+  const { node, epoch, strays, deleted, record, tombstone, unchanged, isCurrent } = leaving;
   const make = async (conditions: readonly Condition[], changes: readonly KeyChange[]) => {
     const outcome = await settle(store, [...guards, ...conditions], changes);
     if (outcome.made) return;
@@ -123,16 +144,20 @@ export async function forgetNode(
       hint: "see whether it came back by cocoon-net nodes; if not, run this command again",
     });
   };
-  if (record !== undefined) {
-    const left = JSON.stringify({ instance: "", epoch, status: FORGOTTEN });
-    await make(
-      [
-        { key: keys.sessions(node), is: "absent" },
-        { key: record.key, is: record.revision },
-      ],
-      [{ key: record.key, value: left }, { key: keys.subnets(node) }],
-    );
-  }
+  const silent = [
+    { key: keys.sessions(node), is: "absent" },
+    { key: keys.nodes(node), is: record?.revision ?? "absent" },
+  ] as const;
+  await make(
+    [unchanged, ...(isCurrent ? silent : [])],
+    [
+      ...(record === undefined ? [] : [forgottenRecord(record, epoch)]),
+      ...(isCurrent ? [{ key: keys.subnets(node) }] : []),
+      ...(tombstone === undefined
+        ? []
+        : [{ key: keys.ended(node), value: JSON.stringify(tombstone) }]),
+    ],
+  );
   for (const stray of strays)
     await make(...(await sendHome(central, stray, leaving.machine?.machine)));
   const most = MAX_OPERATIONS - MAX_GUARDS;
@@ -143,4 +168,17 @@ export async function forgetNode(
       some.map(({ key }) => ({ key })),
     );
   }
+}
+
+/** What stays of a node's record: its epoch, and the earlier machines that are still to be reclaimed. */
+export function forgottenRecord({ key, value }: Entry, epoch: number): KeyChange {
+  const read = readNode(value);
+  const predecessors = predecessorsOf("value" in read ? read.value : undefined);
+  const left = {
+    instance: "",
+    epoch,
+    status: FORGOTTEN,
+    ...(predecessors.length > 0 && { predecessors }),
+  };
+  return { key, value: JSON.stringify(left) };
 }

@@ -5,7 +5,7 @@ import { overlapsAmong } from "#core/cluster/block-index.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { CentralStore } from "./central-store.ts";
 import { FORGOTTEN } from "./read-nodes.ts";
-import { type ClusterConfig, type NodeRecord, readNode } from "./records.ts";
+import { type ClusterConfig, type NodeRecord, readNode, readTombstone } from "./records.ts";
 import { type KnownBlock, readBlocks } from "./registration.ts";
 import { GUARDS, setAside } from "./set-aside.ts";
 import { settle } from "./settle.ts";
@@ -38,13 +38,18 @@ export async function planImport(
   fleet: readonly FleetNode[],
 ): Promise<ImportPlan> {
   const blocks = await readBlocks(store, keys);
-  const records = new Map<string, NodeRecord>();
+  const records = new Map<string, Pick<NodeRecord, "epoch" | "status">>();
   for (let first = 0; first < fleet.length; first += MAX_PAGE) {
     const some = fleet.slice(first, first + MAX_PAGE);
     const found = await store.get(some.map(({ node }) => keys.nodes(node)));
-    for (const [index, entry] of found.entries()) {
-      const read = readNode(entry?.value ?? "");
-      if ("value" in read) records.set(some[index]?.node ?? "", read.value);
+    const ended = await store.get(some.map(({ node }) => keys.ended(node)));
+    for (const [index, { node }] of some.entries()) {
+      const [read, last] = [
+        readNode(found[index]?.value ?? ""),
+        readTombstone(ended[index]?.value ?? ""),
+      ];
+      if ("value" in read) records.set(node, read.value);
+      else if ("value" in last) records.set(node, { epoch: last.value.epoch, status: FORGOTTEN });
     }
   }
   const standing = new Map(blocks.map((block) => [formatPrefix(block.prefix), block]));

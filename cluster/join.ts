@@ -5,11 +5,18 @@ import { rm } from "node:fs/promises";
 import type { Identity } from "#core/cluster/membership.ts";
 import type { Prefix } from "#core/address/prefix.ts";
 import { toBrokerError } from "#core/errors.ts";
+import { keepMachine, readMachineUuid } from "#state/machine-file.ts";
 import { keepIdentity, readEpoch, readIdentity } from "#state/member-file.ts";
 import type { CentralStore } from "./central-store.ts";
 import { forgetNode, planForgetting } from "./forget-node.ts";
 import { type NodeRecord, readBlock, readClusterConfig } from "./records.ts";
-import { type Inheritance, type Member, foresee, register } from "./registration.ts";
+import {
+  type Inheritance,
+  type Member,
+  type Registration,
+  foresee,
+  register,
+} from "./registration.ts";
 import type { Session } from "./store.ts";
 
 /** Of a session that takes a subnet and ends; long enough for a store that is slow. */
@@ -25,6 +32,8 @@ export interface Newcomer {
   readonly serves?: boolean;
   readonly about: Partial<NodeRecord>;
   readonly inherits?: Inheritance;
+  readonly broker?: Registration["broker"];
+  readonly restores?: Registration["restores"];
 }
 
 /** A member for as long as the session lives. Throws what {@link register} throws. */
@@ -39,6 +48,11 @@ export async function join(
   const member = await register(central.store, central.keys, registration);
   const { instance } = identity;
   await keepIdentity(memberFile, { cluster, node, instance, epoch: member.epoch });
+  await keepMachine(memberFile, {
+    instance,
+    uuid: await readMachineUuid(),
+    bootId: newcomer.bootId,
+  });
   return member;
 }
 
@@ -49,7 +63,8 @@ export async function settleIdentity(
 ): Promise<{ readonly cluster: string; readonly identity: Identity }> {
   const known = await identify(central, { node, memberFile });
   const { cluster, identity } = known;
-  if (identity.epoch === 0) await keepIdentity(memberFile, { cluster, node, ...identity });
+  if (identity.epoch === 0 && identity.formerEpoch === undefined)
+    await keepIdentity(memberFile, { cluster, node, ...identity });
   return known;
 }
 
@@ -96,7 +111,8 @@ export async function returnSubnet(
   if (identity.epoch === 0) return;
   const leaving = await planForgetting(central, node, identity.epoch);
   await rm(memberFile, { force: true });
-  await forgetNode(central, leaving);
+  // The identity is gone, so it needs no tombstone, which the role of a node could not write.
+  await forgetNode(central, { ...leaving, tombstone: undefined });
 }
 
 /** The subnet that {@link takeSubnet} would take now; nothing is changed, here or there. */

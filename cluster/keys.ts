@@ -46,6 +46,19 @@ export class Keys {
   get brake(): string {
     return `${this.root}/guards/reclaim`;
   }
+  /** There while an operator has paused reclaim. The role of a node cannot write it. */
+  get pause(): string {
+    return `${this.root}/operator/reclaim-pause`;
+  }
+  /** There for the first seconds of a cluster, in which running nodes restore their blocks. */
+  get recovery(): string {
+    return `${this.root}/recovery`;
+  }
+  /** The tombstone of the last epoch of this name that was forgotten, reclaimed or taken over. */
+  readonly ended = (node: string): string => `${this.root}/ended/${node}`;
+  /** Written by a broker that holds addresses which the store records for `node`. */
+  readonly disputes = (node: string, broker = ""): string =>
+    `${this.root}/guards/disputes/${node}/${broker}`;
   readonly reclaim = (node = ""): string => `${this.root}/reclaim/${node}`;
   /** There while a machine is at work that takes the node's place. */
   readonly heirs = (node = ""): string => `${this.root}/heirs/${node}`;

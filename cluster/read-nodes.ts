@@ -33,7 +33,15 @@ export interface SeenNode {
   readonly blocks: readonly Prefix[];
   /** What it says of itself; absent for one that was replaced or is expected. */
   readonly record?: NodeRecord;
+  /** Its session stands. */
+  readonly isAlive?: boolean;
 }
+
+/** RFC 3339. A node with a session is seen now; of any other, the store knows only the time of its last write. */
+export const lastSeenOf = (
+  { isAlive, record }: Pick<SeenNode, "isAlive" | "record">,
+  now: number,
+): string => (isAlive === true ? new Date(now).toISOString() : (record?.lastSeen ?? ""));
 
 export async function readNodes({ store, keys }: CentralStore): Promise<{
   readonly nodes: readonly SeenNode[];
@@ -81,13 +89,15 @@ export async function readNodes({ store, keys }: CentralStore): Promise<{
   const nodes = [...found.values()].map((member): SeenNode => {
     const record = records.get(member.node);
     const step = steps.get(`${member.node}@${member.epoch}`);
-    if (step !== undefined) return { ...member, status: step, ...(record && { record }) };
+    if (step !== undefined)
+      return { ...member, status: step, ...(record?.epoch === member.epoch && { record }) };
     if (record === undefined || member.epoch > record.epoch)
       return { ...member, status: "Expected" };
     if (member.epoch < record.epoch) return { ...member, status: "Replaced" };
     if (record.status !== "Ready") return { ...member, status: record.status, record };
     const living = record.drain ? "Draining" : "Ready";
-    return { ...member, status: alive.has(member.node) ? living : "Suspect", record };
+    const isAlive = alive.has(member.node);
+    return { ...member, status: isAlive ? living : "Suspect", record, isAlive };
   });
   const waiting = (standbys ?? []).map(({ name }): SeenNode => ({
     node: name,

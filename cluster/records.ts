@@ -8,6 +8,7 @@ import {
   USUAL_RULES,
   USUAL_THRESHOLDS,
 } from "#core/cluster/reclaim-rules.ts";
+import type { Identity } from "#core/cluster/membership.ts";
 
 const MAX_LIST = 256;
 const prefix = z.pipe(
@@ -65,12 +66,22 @@ export interface ClusterConfig extends ReclaimRules {
   readonly platform: string;
 }
 
+/** What reclaim needs to know of a machine whose name another machine took. */
+const predecessorSchema = z.object({
+  epoch: z.number(),
+  instance: z.string(),
+  fence: z.number(),
+  machine: z.record(z.string(), z.string()),
+  eniIDs: z.array(z.string()),
+});
+export type Predecessor = z.infer<typeof predecessorSchema>;
+
 /** `nodes/<node>`. */
 const nodeSchema = z.looseObject({
   instance: z.string(),
   epoch: z.number().check(z.int(), z.minimum(1)),
   status: z._default(z.string(), "Ready"),
-  /** RFC 3339. */
+  /** RFC 3339: the node's last write of this record. An idle node writes nothing; its session shows that it lives. */
   lastSeen: z._default(z.string(), ""),
   version: z._default(z.string(), ""),
   eniIDs: z._default(z.array(z.string()), []),
@@ -94,12 +105,30 @@ const nodeSchema = z.looseObject({
   closed: z._default(z.string(), ""),
   /** The machine in its cloud, with its `platform`; absent where no cloud can say whether it runs. */
   machine: z.optional(z.record(z.string(), z.string())),
+  /** Earlier machines of this name that still had blocks when this one registered. */
+  predecessors: z.optional(z.array(predecessorSchema)),
+  /** Brokers that ran with a copy of this node's state while this node was alive. */
+  clones: z.optional(z.array(z.string())),
 });
 export type NodeRecord = z.infer<typeof nodeSchema>;
 
 /** `sessions/<node>`, there as long as a broker keeps it. */
-const sessionSchema = z.looseObject({ instance: z.string(), bootId: z.string() });
+const sessionSchema = z.looseObject({
+  instance: z.string(),
+  bootId: z.string(),
+  /** A random name of the broker's process; absent for commands and older releases. */
+  broker: z.optional(z.string()),
+});
 export type SessionRecord = z.infer<typeof sessionSchema>;
+
+/** `ended/<node>`. */
+const tombstoneSchema = z.looseObject({ epoch: z.number(), instance: z.string() });
+export const readTombstone = (text: string): Read<Identity> => readAs(tombstoneSchema, text);
+
+/** `guards/disputes/<owner>/<broker>`: the node that disputes, and the blocks that it holds. */
+const disputeSchema = z.looseObject({ node: z.string(), instance: z.string(), blocks: prefixes });
+export const readDispute = (text: string): Read<z.infer<typeof disputeSchema>> =>
+  readAs(disputeSchema, text);
 
 /** `cidrs/<block>`. */
 const blockSchema = z.looseObject({
@@ -117,6 +146,8 @@ const addressSchema = z.looseObject({
   state: z._default(z.string(), "leased"),
   /** Who has it, in words. */
   holder: z._default(z.string(), ""),
+  /** `guest`, `container` or `found`; absent in records of older releases. */
+  holderKind: z.optional(z.string()),
   mac: z._default(z.string(), ""),
   /** RFC 3339; empty: it does not end by itself. */
   expiry: z._default(z.string(), ""),

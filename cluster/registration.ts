@@ -11,17 +11,14 @@ import {
   parsePrefix,
   prefixAddress,
 } from "#core/address/prefix.ts";
-import {
-  type Applicant,
-  type Block,
-  type ClusterView,
-  type Refusal,
-  admit,
-} from "#core/cluster/membership.ts";
+import { type Applicant, type Block, type ClusterView, admit } from "#core/cluster/membership.ts";
 import { BrokerError } from "#core/errors.ts";
+import { admissionError, noCluster } from "./admission-error.ts";
 import { type Keys, parseBlock } from "./keys.ts";
 import { keepPoolsApart } from "./pools-apart.ts";
+import { predecessorsAfter } from "./predecessors.ts";
 import { readNamed } from "./read-all.ts";
+import { awaitRecovery } from "./recovery.ts";
 import { understood } from "./understood.ts";
 import {
   type ClusterConfig,
@@ -30,6 +27,7 @@ import {
   readClusterConfig,
   readNode,
   readSession,
+  readTombstone,
 } from "./records.ts";
 import type { Condition, Entry, KeyChange, Revision, Session, Store } from "./store.ts";
 
@@ -38,15 +36,15 @@ export const MAX_BLOCKS = 65_536;
 /** Others were faster each time: at 200 nodes that register at once three tries are many. */
 const MAX_TRIES = 32;
 
-/** What is left to a machine whose epoch is over. */
-export const SET_UP_ANEW =
-  "this machine's state is old: end its guests and containers, then set it up anew";
-
 export interface Registration extends Applicant {
   readonly session: Session;
   /** What the node says of itself, beside its identity. */
   readonly about: Partial<NodeRecord>;
   readonly inherits?: Inheritance | undefined;
+  /** Names the broker's process; absent for a command. */
+  readonly broker?: string | undefined;
+  /** A running broker restores its keys. A subnet that a command took for its next start stays reserved. */
+  readonly restores?: boolean | undefined;
 }
 
 /** What else is true, and changes, in the moment in which a dead node's subnet becomes another's. */
@@ -63,6 +61,8 @@ export interface Member {
   readonly cluster: string;
   readonly epoch: number;
   readonly subnet: Prefix;
+  /** All that the store had under its epoch when it registered. */
+  readonly found?: readonly Prefix[];
   /** Addresses that have moved here, as the store knows. */
   readonly singles: readonly Ip[];
   /** Every later write of this member names the revision of its session's key: whoever took its place has another one. */
@@ -80,14 +80,19 @@ export async function register(
   registration: Registration,
 ): Promise<Member> {
   for (let tries = 0; tries < MAX_TRIES; tries++) {
-    const seen = await look(store, keys, registration.node);
+    const seen = await look(store, keys, registration);
     const admission = admit(registration, seen.view);
-    if ("refused" in admission) throw refusal(admission, registration);
+    if ("refused" in admission) throw admissionError(admission, registration);
     const { epoch, subnet, held } = admission;
+    if (seen.isRecovering && !held && registration.serves !== true) {
+      await awaitRecovery(store, keys);
+      continue;
+    }
     // Where the cluster's ranges are, no pool can be.
     const isAbroad = !held && !seen.config.parents.some((range) => containsPrefix(range, subnet));
     const apart = await keepPoolsApart({ store, keys }, isAbroad ? [subnet] : []);
-    const { node, identity, bootId, session, about, inherits } = registration;
+    const { node, identity, bootId, session, about, inherits, broker, restores } = registration;
+    const named = seen.view.blocks.filter((block) => block.node === node);
     const isKnown = seen.view.known?.instance === identity.instance;
     const record = {
       // What another machine of this name said is not said by this one.
@@ -96,16 +101,17 @@ export async function register(
       instance: identity.instance,
       epoch,
       status: "Ready",
+      predecessors: predecessorsAfter(seen.record, identity.instance, named),
     };
-    const own = seen.view.blocks.filter((block) => block.node === node && block.epoch === epoch);
-    const left = own.filter((block) => isLeft(seen.view, block, subnet));
+    const own = named.filter((block) => block.epoch === epoch);
+    const left = own.filter((block) => restores !== true && isLeft(seen.view, block, subnet));
     const isUsual = subnet.length === seen.config.prefixLength;
     const changes: KeyChange[] = [
       { key: keys.nodes(node), value: JSON.stringify(record) },
       { key: keys.subnets(node), value: formatPrefix(subnet) },
       {
         key: keys.sessions(node),
-        value: JSON.stringify({ instance: identity.instance, bootId }),
+        value: JSON.stringify({ instance: identity.instance, bootId, broker }),
         session,
       },
       ...[subnet, ...(inherits?.blocks ?? [])].map((prefix) => ({
@@ -132,6 +138,10 @@ export async function register(
       cluster: seen.config.id,
       epoch,
       subnet,
+      found: [
+        subnet,
+        ...own.map(({ prefix }) => prefix).filter((prefix) => !containsPrefix(subnet, prefix)),
+      ],
       singles: own.flatMap(({ prefix }) => (isSingle(prefix) ? prefixAddress(prefix) : [])),
       fence: { key: keys.sessions(node), is: outcome.revision },
     };
@@ -187,34 +197,34 @@ async function wasTaken(store: Store, keys: Keys, own: Block): Promise<boolean> 
 
 /** The subnet that the node would be given now. Changes nothing; throws as {@link register} does. */
 export async function foresee(store: Store, keys: Keys, applicant: Applicant): Promise<Prefix> {
-  const admission = admit(applicant, (await look(store, keys, applicant.node)).view);
-  if ("refused" in admission) throw refusal(admission, applicant);
+  const admission = admit(applicant, (await look(store, keys, applicant)).view);
+  if ("refused" in admission) throw admissionError(admission, applicant);
   return admission.subnet;
 }
 
 interface Look {
   readonly config: ClusterConfig;
   readonly view: ClusterView;
-  readonly record: Partial<NodeRecord>;
+  readonly record: NodeRecord | undefined;
+  readonly isRecovering: boolean;
   /** That what was looked at is still so. */
   readonly conditions: readonly Condition[];
   readonly revisionOf: (block: Prefix) => Revision | "absent";
 }
 
-async function look(store: Store, keys: Keys, node: string): Promise<Look> {
+async function look(store: Store, keys: Keys, { node, serves }: Applicant): Promise<Look> {
   const looked = [
     keys.config,
     keys.nodes(node),
     keys.subnets(node),
     keys.sessions(node),
+    keys.ended(node),
     keys.unusual,
   ];
-  const [config, known, subnet, session, ...rest] = await store.get(looked);
+  const [recovery, ...entries] = await store.get([keys.recovery, ...looked]);
+  const [config, known, subnet, session, ended] = entries;
   const settings = understood(keys, config, readClusterConfig);
-  if (settings === undefined)
-    throw new BrokerError("no-pool", `there is no cluster at ${keys.shown(keys.root)}`, {
-      hint: "make one by cocoon-net cluster init, or correct the prefix in --store",
-    });
+  if (settings === undefined) throw noCluster(keys);
   const record = understood(keys, known, readNode);
   const living = understood(keys, session, readSession);
   const prefix = subnet === undefined ? undefined : parsePrefix(subnet.value);
@@ -224,17 +234,27 @@ async function look(store: Store, keys: Keys, node: string): Promise<Look> {
     config: settings,
     view: {
       ranges: settings,
-      blocks,
+      blocks: serves === true ? blocks : [...blocks, ...(await subnetsOfOthers(store, keys, node))],
       living,
+      tombstone: understood(keys, ended, readTombstone),
       known: record === undefined ? undefined : { ...record, subnet: prefix },
     },
-    record: record ?? {},
-    conditions: [config, known, subnet, session, ...rest].map((entry, index) => ({
+    record,
+    isRecovering: recovery !== undefined,
+    conditions: entries.map((entry, index) => ({
       key: looked[index] ?? "",
       is: entry?.revision ?? "absent",
     })),
     revisionOf: (block) => revisions.get(keys.block(block)) ?? "absent",
   };
+}
+
+/** A node that is switched off cannot restore the key of its block. Its subnet stays taken while either key is there. */
+async function subnetsOfOthers(store: Store, keys: Keys, node: string): Promise<readonly Block[]> {
+  return (await readNamed(store, keys.subnets(), MAX_BLOCKS)).flatMap(({ name, value }) => {
+    const prefix = parsePrefix(value);
+    return prefix === undefined || name === node ? [] : [{ prefix, node: name, epoch: 0 }];
+  });
 }
 
 export interface KnownBlock extends Block {
@@ -252,46 +272,4 @@ export async function readBlocks(store: Store, keys: Keys): Promise<readonly Kno
     const holder = "value" in read ? read.value : { node: "somebody", epoch: 0, leaving: false };
     return prefix === undefined ? [] : [{ ...holder, prefix, revision }];
   });
-}
-
-function refusal(refused: Refusal, { node, subnet }: Applicant): BrokerError {
-  switch (refused.refused) {
-    case "alive":
-      return new BrokerError("not-confirmed", `another machine lives as node ${node}`, {
-        hint: "give this one a name of its own; after a restart the node's earlier session ends by itself within two minutes",
-      });
-    case "given-up":
-      return new BrokerError(
-        "node-given-up",
-        `the cluster has given node ${node} up and is taking its subnet back`,
-        {
-          hint: "this is called off by itself if nothing was taken yet; else set the node up anew (docs/reclaim.md)",
-        },
-      );
-    case "replaced":
-      return new BrokerError(
-        "node-replaced",
-        `node ${node} was forgotten or replaced by another machine (epoch ${refused.epoch})`,
-        {
-          hint: SET_UP_ANEW,
-        },
-      );
-    case "overlap": {
-      const { block } = refused;
-      const own = subnet === undefined ? "the subnet" : formatPrefix(subnet);
-      return new BrokerError(
-        "address-unavailable",
-        `${own} overlaps ${formatPrefix(block.prefix)} of node ${block.node} (epoch ${block.epoch})`,
-        {
-          hint: "choose another subnet, or leave it out to be given one",
-        },
-      );
-    }
-    case "full":
-      return new BrokerError("pool-exhausted", "no block of the cluster's ranges is free", {
-        hint: "add a range by cocoon-net cluster edit; cocoon-net nodes shows who has which",
-      });
-    default:
-      return refused satisfies never;
-  }
 }

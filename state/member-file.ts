@@ -5,6 +5,7 @@ import * as z from "zod/mini";
 import type { Identity } from "#core/cluster/membership.ts";
 import { readBounded } from "#state/read-bounded.ts";
 import { replaceFile } from "#state/replace-file.ts";
+import { cloneProof, readMachine, readMachineUuid } from "./machine-file.ts";
 
 /** Its name in the state folder. */
 export const MEMBER_FILE = "member.json";
@@ -34,18 +35,25 @@ const schema = z.object({
   drained: z.optional(z.boolean()),
   /** Why nothing of its subnet is its own any more. */
   over: z.optional(z.string()),
+  /** Why the node stopped allocating: another living machine holds some of its addresses. */
+  conflict: z.optional(z.string()),
 });
 export type MemberFile = z.infer<typeof schema>;
 
 /**
- * The identity under this name; a new one where the file cannot be read, or its epoch is over. In another cluster the machine has no
+ * The identity under this name; a new one where the file cannot be read, is a clone's, or its epoch is over. In another cluster the machine has no
  * epoch yet, but is called as before: the one that it was in may come back, as a copy of a store that was thought lost.
  */
 export async function readIdentity(path: string, cluster: string, node: string): Promise<Identity> {
   const kept = await readMember(path);
-  if (kept?.node === node && kept.ended === undefined)
-    return { instance: kept.instance, epoch: kept.cluster === cluster ? kept.epoch : 0 };
-  return { instance: randomUUID(), epoch: 0 };
+  const fresh = { instance: randomUUID(), epoch: 0 };
+  if (kept?.node !== node || kept.ended !== undefined) return fresh;
+  const { instance, epoch } = kept;
+  if (cloneProof(await readMachine(path, instance), await readMachineUuid()) !== undefined)
+    return fresh;
+  return kept.cluster === cluster
+    ? { instance, epoch }
+    : { instance, epoch: 0, formerEpoch: epoch };
 }
 
 /**
@@ -74,12 +82,11 @@ export async function keepIdentity(
 ): Promise<void> {
   const before = await readMember(path);
   const own = before?.instance === file.instance ? before : undefined;
-  const drained = own?.cluster === file.cluster ? own.drained : undefined;
-  await write(path, { ...file, fence: own?.fence, drained });
+  await write(path, { ...file, fence: own?.fence, drained: own?.drained, conflict: own?.conflict });
 }
 
 /** What keeps the node from giving anything away, whatever it hears. */
-export type Promises = Pick<MemberFile, "fence" | "drained" | "over">;
+export type Promises = Pick<MemberFile, "fence" | "drained" | "over" | "conflict">;
 
 export const readPromises = async (path: string): Promise<Promises> =>
   (await readMember(path)) ?? {};
@@ -93,7 +100,7 @@ export async function keepPromises(path: string, kept: Promises): Promise<void> 
 const write = (path: string, file: MemberFile): Promise<void> =>
   replaceFile(path, `${JSON.stringify(file)}\n`, MODE);
 
-async function readMember(path: string): Promise<MemberFile | undefined> {
+export async function readMember(path: string): Promise<MemberFile | undefined> {
   const text = await readBounded(path, MAX_BYTES);
   try {
     return text === undefined ? undefined : z.safeParse(schema, JSON.parse(text)).data;

@@ -1,64 +1,87 @@
-// What the node says of itself in the store: soon after something of it changed, and each minute.
+// The node's own record in the store. It is written only when it differs, so an idle node writes nothing.
 
 import { randomUUID } from "node:crypto";
-import { BrokerError } from "#core/errors.ts";
+import { type ReclaimRules, fenceOf } from "#core/cluster/reclaim-rules.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
-import { fenceOf } from "#core/cluster/reclaim-rules.ts";
-import { type NodeRecord, readClusterConfig, readNode } from "#cluster/records.ts";
+import type { NodeRecord } from "#cluster/records.ts";
 import type { Member } from "#cluster/registration.ts";
-import type { LeaseMirror } from "./lease-mirror.ts";
+import type { Entry } from "#cluster/store.ts";
+import { LeaseMirror } from "./lease-mirror.ts";
 import type { SelfFence } from "./self-fence.ts";
 
-/** Between two writes, whatever changes: a thousand busy nodes write 200 times a second. */
+/** Between two writes of statistics: a thousand busy nodes write 200 times a second. */
 const LEAST = 5 * SECOND;
+/** Seconds. A lag above this is corrected once it has passed; a smaller one is not worth a write. */
+const USUAL_LAG = 5;
 
 export interface HeartbeatOptions {
-  readonly node: string;
   readonly about: () => Partial<NodeRecord>;
-  /** How far the store was behind the node at worst since it was told so: no reason for a write of its own. */
+  /** How far the store was behind the node at worst since the last write. */
   readonly mirror: Pick<LeaseMirror, "longestLag" | "lagTold">;
   readonly selfFence: Pick<SelfFence, "closed" | "promise" | "settled" | "drain">;
   /** Never steps back. */
   readonly now: () => Millis;
 }
 
-/** Writes when it is due, fenced by the member's session; answers after what time it is due again. */
+export interface StoredNode {
+  readonly entry: Entry;
+  readonly record: NodeRecord;
+  /** Undefined where the cluster's settings cannot be read: the fence then stays as it is. */
+  readonly rules: ReclaimRules | undefined;
+  /** Brokers to add to the record's list of clones. */
+  readonly clones: readonly string[];
+}
+
+/** Takes up what the record asks for, and writes what differs. Returns when it is due again, if it is. */
+export type Heartbeat = (stored: StoredNode) => Promise<Millis | undefined>;
+
+const MAX_CLONES = 64;
+
+export const withClones = (
+  record: NodeRecord | undefined,
+  clones: readonly string[],
+): Pick<NodeRecord, "clones"> =>
+  clones.length === 0
+    ? {}
+    : {
+        clones: [...new Set([...(record?.clones ?? []), ...clones.slice(0, MAX_CLONES)])].slice(
+          -MAX_CLONES,
+        ),
+      };
+
 export function heartbeat(
-  { store, keys }: CentralStore,
-  { fence }: Member,
-  { node, about, mirror, selfFence, now }: HeartbeatOptions,
-): () => Promise<Millis> {
-  let written = { at: -Infinity, about: "" };
-  return async () => {
+  { store }: CentralStore,
+  member: Member,
+  { about, mirror, selfFence, now }: HeartbeatOptions,
+): Heartbeat {
+  let writtenAt = -Infinity;
+  return async ({ entry: { key, revision }, record, rules, clones }) => {
     const said = about();
-    const text = JSON.stringify(said);
-    const rest = written.at + (text === written.about ? MINUTE : LEAST) - now();
-    if (rest > 0) return rest;
-    const key = keys.nodes(node);
-    const [entry, settings] = await store.get([key, keys.config]);
-    const read = entry === undefined ? undefined : readNode(entry.value);
-    // Forgotten or edited into nonsense: whoever did it is told by the next registration.
-    if (entry === undefined || read === undefined || "fault" in read)
-      throw new BrokerError("stale-call", `${key} is no record of this node any more`);
-    const config = readClusterConfig(settings?.value ?? "");
-    // Settings that nobody can read change nothing.
-    const seconds = "value" in config ? fenceOf(config.value) : read.value.fence;
-    await selfFence.promise(seconds);
-    await selfFence.drain(read.value.drain);
+    const fence = rules === undefined ? record.fence : fenceOf(rules, said.machine !== undefined);
+    await selfFence.drain(record.drain);
+    await selfFence.promise(fence);
+    const urgent = { fence, closed: selfFence.closed() ?? "", ...withClones(record, clones) };
+    const differs = (part: Partial<NodeRecord>): boolean =>
+      JSON.stringify({ ...record, ...part }) !== JSON.stringify(record);
+    const age = now() - writtenAt;
+    const isLagOver = (record.lag ?? 0) > USUAL_LAG && age >= MINUTE;
+    if (age !== Infinity && !differs(urgent) && !isLagOver) {
+      await selfFence.settled(fence);
+      if (!differs(said)) return (record.lag ?? 0) > USUAL_LAG ? MINUTE - age : undefined;
+      if (age < LEAST) return LEAST - age;
+    }
     const lag = Math.round(mirror.longestLag / SECOND);
     const lastSeen = new Date().toISOString();
-    const closed = selfFence.closed() ?? "";
-    const value = JSON.stringify({ ...read.value, ...said, fence: seconds, closed, lag, lastSeen });
     const outcome = await store.transaction({
       id: randomUUID(),
-      conditions: [fence, { key, is: entry.revision }],
-      changes: [{ key, value }],
+      conditions: [member.fence, { key, is: revision }],
+      changes: [{ key, value: JSON.stringify({ ...record, ...said, ...urgent, lag, lastSeen }) }],
     });
-    if (!outcome.made) return LEAST;
-    await selfFence.settled(seconds);
+    if (!outcome.made) return SECOND;
+    await selfFence.settled(fence);
     mirror.lagTold();
-    written = { at: now(), about: text };
-    return MINUTE;
+    writtenAt = now();
+    return lag > USUAL_LAG ? MINUTE : undefined;
   };
 }

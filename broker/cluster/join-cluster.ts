@@ -1,9 +1,10 @@
 // The node's part in its cluster, put together from what the broker has.
 
 import { join } from "node:path";
-import { parsePrefix } from "#core/address/prefix.ts";
+import { type Prefix, parsePrefix, singlePrefix } from "#core/address/prefix.ts";
 import type { Mac } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
+import { isCloud } from "#core/platforms.ts";
 import { API_VERSION, type ClusterStatus } from "#api/contract.ts";
 import { addressOfGuest } from "#core/decide/guest.ts";
 import { inWords } from "#core/errors.ts";
@@ -13,16 +14,21 @@ import type { Change } from "#core/ledger/record.ts";
 import type { Clock, Closed } from "#core/ports.ts";
 import { SECOND } from "#core/time.ts";
 import { isOfPool, poolSize } from "#core/space/pool.ts";
+import type { CentralStore } from "#cluster/central-store.ts";
+import { openBlocks } from "#cluster/growth/recorded-blocks.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import { openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import { openCentralStore, shownAddress } from "#cluster/open-store.ts";
 import type { NodeRecord } from "#cluster/records.ts";
+import { judgeUsage } from "#cluster/store-usage.ts";
 import type { Config } from "#config/load.ts";
 import { type PoolPaths, changePoolFile } from "#state/change-pool-file.ts";
-import { MEMBER_FILE } from "#state/member-file.ts";
+import { readMachineUuid } from "#state/machine-file.ts";
+import { MEMBER_FILE, readPromises } from "#state/member-file.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
+import { checkMachine } from "./clone-check.ts";
 import { createFollower } from "./follow-guests.ts";
 import { LeaseMirror } from "./lease-mirror.ts";
 import { type Membership, createMembership } from "./membership.ts";
@@ -33,6 +39,8 @@ import { openSelfFence } from "./self-fence.ts";
 export interface ClusterNode {
   readonly config: Pick<Config, "stateDir" | "rejoin" | "follow"> & PoolPaths;
   readonly recorded: PoolFile;
+  /** pool.json as it is served now. */
+  readonly served: { readonly recorded: PoolFile };
   readonly pool: Pool;
   readonly services: {
     readonly ledger: Ledger;
@@ -57,7 +65,7 @@ export interface ClusterPart extends Membership {
   restart(): void;
 }
 
-/** `address`: where the store is. Nothing is opened before the task runs, and nothing that serves waits for it. */
+/** `address`: where the store is. The start waits briefly for {@link checkMachine}; no request waits for the store. */
 export async function joinCluster(host: ClusterNode, address: string): Promise<ClusterPart> {
   const { recorded, services, clock, bootId, health, telemetry } = host;
   const { nodeName: node, eniIDs } = recorded;
@@ -74,6 +82,19 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
   });
   const memberFile = join(host.config.stateDir, MEMBER_FILE);
   const selfFence = await openSelfFence({ clock, bootId, memberFile });
+  const { platform, instance } = machineOf(recorded).machine ?? {};
+  // An older release promised to stop here too, although no reclaimer can take such a node's blocks.
+  if (!isCloud(recorded.platform)) await selfFence.settled(0);
+  const open = (): Promise<CentralStore> =>
+    openCentralStore(address, {
+      clock,
+      trouble: (error) => telemetry.log.warn(`central store: ${error.message}`),
+    });
+  const own = { node, subnet, bootId, memberFile, open, selfFence };
+  const cloud = platform && instance ? { instance, ask: () => ownInstance(platform) } : undefined;
+  const machine = await checkMachine({ ...own, further: [], uuid: await readMachineUuid(), cloud });
+  let { conflict } = await readPromises(memberFile);
+  if (conflict !== undefined) health.warn(CONFLICT, `${STOPPED}: ${conflict}`);
   const moves = createMoves({
     node,
     leasing: services.leasing,
@@ -126,17 +147,10 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
   });
   const isMember = (): boolean => "epoch" in membership.standing();
   const membership: Membership = createMembership({
-    open: () =>
-      openCentralStore(address, {
-        clock,
-        trouble: (error) => telemetry.log.warn(`central store: ${error.message}`),
-      }),
-    node,
-    subnet,
-    bootId,
-    memberFile,
+    ...own,
+    machine,
+    further: () => furtherOf(host.served.recorded),
     mirror,
-    selfFence,
     moves,
     follower,
     about: () => ({
@@ -147,6 +161,25 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
       ...usageOf(host),
     }),
     random: Math.random,
+    conflict(error) {
+      if (error !== undefined && error.message !== conflict)
+        telemetry.log.warn(`${STOPPED}: ${inWords(error)}`);
+      conflict = error?.message;
+      if (error === undefined) health.clear(CONFLICT);
+      else
+        health.warn(CONFLICT, {
+          what: STOPPED,
+          why: error.message,
+          next: error.hint,
+          severity: "problem",
+        });
+    },
+    usage(usage) {
+      const { state, detail, remedy } = judgeUsage(usage);
+      if (state === "ok") health.clear(SPACE);
+      else
+        health.warn(SPACE, { what: "the central store is filling up", why: detail, next: remedy });
+    },
     async replaced({ message }, isSetAside) {
       const isNew = selfFence.closed() !== message;
       if (!(await selfFence.lost(message, isSetAside))) return false;
@@ -158,7 +191,7 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
     trouble(error) {
       if (error === undefined) return health.clear(ABOUT);
       health.warn(ABOUT, `not a member of the cluster: ${inWords(error)}`);
-      telemetry.log.warn(`not a member of the cluster: ${error.message}`);
+      telemetry.log.warn(`not a member of the cluster: ${inWords(error)}`);
     },
   });
   services.onCommit((changes) => {
@@ -196,6 +229,22 @@ const usageOf = ({
     ledger.count(pool.name, "quarantined"),
 });
 
+const furtherOf = ({ blocks }: PoolFile): readonly Prefix[] => [
+  ...openBlocks(blocks),
+  ...blocks.flatMap(({ ips = [] }) => ips.map(singlePrefix)),
+];
+
+/** Undefined where the metadata server does not answer. */
+async function ownInstance(platform: string): Promise<string | undefined> {
+  using hands = openCloudHands();
+  return await hands.identify(platform, AbortSignal.timeout(METADATA_LIMIT)).catch(() => undefined);
+}
+
+/** For the start of the cloud worker and its one request. */
+const METADATA_LIMIT = 5 * SECOND;
+const STOPPED = "this node allocates no new addresses";
+const CONFLICT = "cluster-conflict";
+const SPACE = "store-space";
 const ABOUT = "cluster";
 const MOVED = "moved-addresses";
 const LATE = "moves";

@@ -16,6 +16,7 @@ import { type AddressRecord, readAddress } from "#cluster/records.ts";
 import type { Member } from "#cluster/registration.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { type KeyChange, MAX_OPERATIONS, type Store } from "#cluster/store.ts";
+import { removeStaleRecords } from "./stale-records.ts";
 import { type Difference, differenceOf } from "./store-difference.ts";
 
 /** A renewal that moves the end by less than this part of what was left is not worth a write. */
@@ -53,6 +54,8 @@ export class LeaseMirror {
   #writing: readonly Ip[] = [];
   #behindSince: Millis | undefined;
   #longestLag: Millis = 0;
+  /** The pool's ranges when records outside them were last removed. */
+  #swept: Pool["sets"] | undefined;
 
   constructor(options: LeaseMirrorOptions) {
     this.#options = options;
@@ -90,6 +93,13 @@ export class LeaseMirror {
   restart(): void {
     this.#lastKnown = this.#mirrored ?? this.#lastKnown;
     this.#mirrored = undefined;
+    this.#swept = undefined;
+  }
+
+  /** Whether the store should have a record of this address. */
+  expects(ip: Ip): boolean {
+    const { ledger, pool } = this.#options;
+    return isOfPool(pool, ip) && ledger.lease(ip)?.pool === NODE_POOL;
   }
 
   /** Brings the store up to date. Throws what the store throws, and `stale-call` when the node is no longer this member. */
@@ -113,6 +123,13 @@ export class LeaseMirror {
       this.#longestLag = this.longestLag;
       this.#behindSince = this.#changed.size === 0 ? undefined : begun;
     }
+    const { node, pool } = this.#options;
+    const { sets } = pool;
+    if (this.#swept === sets) return;
+    const outside = [...mirrored.keys()].filter((ip) => !isOfPool(pool, ip));
+    await removeStaleRecords(central, { ...member, node }, outside);
+    for (const ip of outside) mirrored.delete(ip);
+    if (this.#mirrored === mirrored) this.#swept = sets;
   }
 
   async #write(
@@ -163,6 +180,7 @@ export class LeaseMirror {
       epoch,
       state: lease.state,
       holder: holderOf(lease.owner),
+      holderKind: lease.owner?.kind,
       mac: lease.mac ?? "",
       expiry: time(until),
       since: time(lease.since),
@@ -177,10 +195,10 @@ export class LeaseMirror {
     return Number.isNaN(until) ? undefined : until - this.#options.ahead();
   }
 
-  async #read(central: CentralStore, { epoch }: Member): Promise<Map<Ip, Mirrored>> {
+  async #read(central: CentralStore, { epoch, found = [] }: Member): Promise<Map<Ip, Mirrored>> {
     const { ledger, pool } = this.#options;
     const mirrored = new Map<Ip, Mirrored>();
-    for (const { key, value } of await readWithin(central, subnetsOf(pool))) {
+    for (const { key, value } of await readWithin(central, [...subnetsOf(pool), ...found])) {
       const ip = central.keys.addressIn(key);
       if (ip !== undefined) mirrored.set(ip, { text: value, until: this.#untilIn(value) });
     }

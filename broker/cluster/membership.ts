@@ -1,51 +1,23 @@
-// Task: the node as a member of its cluster: registered, alive, its leases in the store. Nothing that serves waits for it.
+// Task: runs the membership control loop and the store copy of the leases, over any number of connections. No request waits for it.
 
-import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
-import { BrokerError, inWords, toBrokerError } from "#core/errors.ts";
+import { setTimeout as pause } from "node:timers/promises";
+import { BrokerError, asError, inWords, toBrokerError } from "#core/errors.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
+import { type Task, runTasks } from "#broker/task.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
-import { readRules } from "#cluster/cluster-settings.ts";
-import { type Newcomer, isSetAside, join } from "#cluster/join.ts";
-import type { NodeRecord } from "#cluster/records.ts";
-import { type Member, SET_UP_ANEW } from "#cluster/registration.ts";
-import { keepEnd, readEnd } from "#state/member-file.ts";
-import { type Keeper, createKeeper } from "#broker/keeper.ts";
-import { type Task, pause } from "#broker/task.ts";
-import { heartbeat } from "./heartbeat.ts";
-import type { Follower } from "./follow-guests.ts";
-import type { LeaseMirror } from "./lease-mirror.ts";
-import type { Moves } from "./moves.ts";
-import type { SelfFence } from "./self-fence.ts";
+import { type LoopOptions, type Loops, createLoops } from "./member-loops.ts";
+import { type Joined, MemberReconciler } from "./member-reconciler.ts";
 
-/** Changes within this time share a write. */
-const SETTLE = SECOND;
-/** Between two tries to become a member; a store that comes back is not stormed. */
-const RETRY: readonly [Millis, Millis] = [5 * SECOND, 15 * SECOND];
+/** The least and the random part of the wait for a new connection. It is short, because a new cluster waits only seconds for us. */
+const RECONNECT: readonly [Millis, Millis] = [SECOND / 4, SECOND];
+/** The same where the store keeps refusing. */
+const BACK_OFF: readonly [Millis, Millis] = [5 * SECOND, 15 * SECOND];
+/** Failures of one kind within this time count as repeated. */
+const REPEATED: Millis = MINUTE;
 
-export interface MembershipOptions extends Omit<Newcomer, "about"> {
+export interface MembershipOptions extends LoopOptions {
   /** Opened when the task runs: a node with a store that is away starts like any other. */
   readonly open: () => Promise<CentralStore>;
-  readonly subnet: Prefix;
-  readonly mirror: LeaseMirror;
-  readonly selfFence: SelfFence;
-  readonly moves: Pick<Moves, "look">;
-  /** Absent: no address follows its guest by itself. */
-  readonly follower?: Pick<Follower, "look"> | undefined;
-  readonly about: () => Partial<NodeRecord>;
-  /** From 0 to 1. */
-  readonly random: () => number;
-  readonly joined: (member: Member) => void;
-  /** The store says that the node's epoch is over. True where the broker is to end with that error. */
-  readonly replaced: (error: BrokerError, isSetAside: boolean) => Promise<boolean>;
-  /** Why the node is no member; undefined when it is one. Told once for each reason. */
-  readonly trouble: (error: BrokerError | undefined) => void;
-}
-
-export interface Joined {
-  readonly central: CentralStore;
-  readonly member: Member;
-  /** Aborts when it is no longer this member for certain. */
-  readonly ended: AbortSignal;
 }
 
 /** What the node is in its cluster now, or why it is no member. */
@@ -60,112 +32,63 @@ export interface Membership extends Task {
 }
 
 export function createMembership(options: MembershipOptions): Membership {
-  let keeper: Keeper | undefined;
-  let standing: Standing = { reason: "it has not registered yet" };
-  let joined: Joined | undefined;
+  let loops: Loops | undefined;
+  let reason = "it has not registered yet";
+  let reported = "";
+  const trouble = (error: BrokerError | undefined): void => {
+    reason =
+      error === undefined
+        ? "its session in the store has ended; it registers again"
+        : inWords(error);
+    if ((error?.message ?? "") === reported) return;
+    reported = error?.message ?? "";
+    options.trouble(error);
+  };
+  const reconciler = new MemberReconciler({ ...options, trouble }, () => loops?.reconcileSoon());
+  const joined = (): Joined | undefined =>
+    reconciler.joined?.ended.aborted === false ? reconciler.joined : undefined;
+
+  async function connect(signal: AbortSignal): Promise<void> {
+    const central = await options.open();
+    await using _store = central.store;
+    loops = createLoops(central, reconciler, options);
+    try {
+      await runTasks(loops.tasks, signal);
+    } catch (thrown) {
+      throw asError(thrown).cause;
+    } finally {
+      // A session that cannot be closed expires.
+      await reconciler.leave().catch(() => undefined);
+    }
+  }
+
   return {
     name: "cluster",
-    standing: () => standing,
-    joined: () => joined,
-    touch: () => keeper?.touch(),
+    joined,
+    standing() {
+      const epoch = joined()?.member.epoch;
+      return epoch === undefined ? { reason } : { epoch };
+    },
+    touch: () => loops?.copySoon(),
     async run(signal) {
-      let told = "";
-      const tell = (error: BrokerError | undefined): void => {
-        if ((error?.message ?? "") === told) return;
-        told = error?.message ?? "";
-        options.trouble(error);
-      };
-      while (!signal.aborted) {
-        let isOver = false;
-        try {
-          const central = await options.open();
-          await using store = central.store;
-          const end = async (error: BrokerError): Promise<never> => {
-            await keepEnd(options.memberFile, error.message);
-            isOver = await options.replaced(error, await isSetAside(central, options));
-            throw error;
-          };
-          // Whoever was replaced once is set up anew, whatever a store says later.
-          const ended = await readEnd(options.memberFile);
-          if (ended !== undefined)
-            await end(new BrokerError("node-replaced", ended, { hint: SET_UP_ANEW }));
-          const { thresholds } = await readRules(central);
-          const session = await store.session(thresholds.session);
-          try {
-            const newcomer = { ...options, serves: true, about: options.about() };
-            const member = await join(central, session, newcomer).catch((thrown: unknown) => {
-              const error = toBrokerError(thrown);
-              return error.code === "node-replaced" ? end(error) : Promise.reject(error);
-            });
-            options.selfFence.joined(() => session.deadline() - thresholds.session * SECOND);
-            standing = { epoch: member.epoch };
-            joined = { central, member, ended: session.ended };
-            options.mirror.restart();
-            options.joined(member);
-            tell(undefined);
-            keeper = follow(central, member, options);
-            await runWithMoves(keeper, central, AbortSignal.any([signal, session.ended]));
-          } finally {
-            joined = undefined;
-            standing = { reason: "its session in the store has ended; it registers again" };
-            await session.close();
-          }
-        } catch (thrown) {
-          standing = { reason: inWords(thrown) };
+      let last = { message: "", at: 0 };
+      while (!signal.aborted && reconciler.final === undefined)
+        await connect(signal).catch(async (thrown: unknown) => {
+          if (reconciler.final !== undefined) return;
           const error = toBrokerError(thrown);
-          if (error.code === "node-given-up") options.selfFence.givenUp(error.message);
-          tell(error);
-          if (isOver) throw error;
-        }
-        keeper = undefined;
-        const [least, more] = RETRY;
-        await pause(least + options.random() * more, signal);
-      }
+          trouble(error);
+          const isRepeated =
+            error.message === last.message && performance.now() - last.at < REPEATED;
+          last = { message: error.message, at: performance.now() };
+          const [least, more] =
+            isRepeated && error.code !== "store-unavailable" ? BACK_OFF : RECONNECT;
+          await pause(least + options.random() * more, signal);
+        });
+      if (reconciler.final === undefined) return;
+      const { error, endsBroker } = reconciler.final;
+      trouble(error);
+      if (endsBroker) throw error;
+      options.conflict?.(error);
     },
   };
-}
-
-/** Ends with the session, or when the store says that the node is this member no more. */
-function follow(central: CentralStore, member: Member, options: MembershipOptions): Keeper {
-  const beat = heartbeat(central, member, { ...options, now: () => performance.now() });
-  return createKeeper({
-    name: `cluster member on ${formatPrefix(member.subnet)}`,
-    period: MINUTE,
-    settle: SETTLE,
-    async look(signal) {
-      options.follower?.look(central, signal);
-      await options.mirror.flush(central, member);
-      const soon = await options.moves.look(central, member);
-      return Math.min(soon ?? Infinity, await beat());
-    },
-  });
-}
-
-/** Looks as soon as somebody moves an address; where the store does not tell of it, the next look sees it. */
-async function runWithMoves(
-  keeper: Keeper,
-  { store, keys }: CentralStore,
-  signal: AbortSignal,
-): Promise<void> {
-  const ended = new AbortController();
-  const stop = AbortSignal.any([signal, ended.signal]);
-  const watching = async (): Promise<void> => {
-    while (!stop.aborted) {
-      try {
-        const { revision } = await store.range(keys.moves(), { limit: 1 });
-        keeper.touch();
-        for await (const _ of store.watch(keys.moves(), revision, stop)) keeper.touch();
-      } catch {
-        // The store is away: the keeper finds that out, and tells it.
-      }
-      await pause(RETRY[0], stop);
-    }
-  };
-  const watched = watching();
-  try {
-    await keeper.run(signal);
-  } finally {
-    ended.abort();
-    await watched;
-  }
 }

@@ -4,7 +4,8 @@
 import { randomUUID } from "node:crypto";
 import type { Ip } from "#core/address/address.ts";
 import { type Prefix, isSingle, overlaps, prefixAddress } from "#core/address/prefix.ts";
-import { MOVING_PLATFORM, isSame } from "#core/cluster/move.ts";
+import { isSame } from "#core/cluster/move.ts";
+import { capabilitiesOf } from "#core/platforms.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { parseBlock } from "#cluster/keys.ts";
 import { seeAddress } from "#cluster/moves/move-view.ts";
@@ -88,7 +89,7 @@ export async function fetchMissing(
   const seen = await seeAddress(central, ip, node);
   const { from, to, move, conditions } = seen;
   const isMissing = from !== undefined && isSame(from, { node, epoch }) && move === undefined;
-  if (!isMissing || to?.platform !== MOVING_PLATFORM) return;
+  if (!isMissing || to === undefined || !capabilitiesOf(to.platform).movesAddresses) return;
   await settle(
     central.store,
     [fence, ...conditions],

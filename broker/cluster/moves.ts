@@ -164,7 +164,8 @@ export function createMoves(options: MovesOptions): Moves {
     const { epoch, fence, subnet } = member;
     const { store } = central;
     const own = { node, epoch };
-    if (compared?.is !== fence.is) await compare(central, member);
+    const isFirst = compared !== fence;
+    if (isFirst) await compare(central, member);
     const moves = await readMoves(central);
     // One that was refused ends with that, also when nobody is left to end it.
     const coming = moves.filter(({ move }) => isSame(move.to, own) && move.refused === "");
@@ -175,7 +176,8 @@ export function createMoves(options: MovesOptions): Moves {
       const conditions = [fence, condition];
       return (await store.transaction({ id: randomUUID(), conditions, changes })).made;
     };
-    let due: Millis | undefined;
+    // What the comparison dropped leaves the served pool in a moment, and the store copy after that.
+    let due: Millis | undefined = isFirst ? SOON : undefined;
     for (const { ip, entry, move } of moves) {
       const as = { key: entry.key, is: entry.revision };
       const isLeaving = move.step === "releasing" && isSame(move.from, own);
@@ -199,7 +201,7 @@ export function createMoves(options: MovesOptions): Moves {
           options.tell({ event: "address.arrived", ip, from: move.from.node });
       }
     }
-    return due;
+    return due ?? (coming.length > 0 ? MINUTE : undefined);
   }
 }
 

@@ -4,6 +4,7 @@ import type { Pool } from "#core/address/range.ts";
 import { inWords } from "#core/errors.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import type { Change } from "#core/ledger/record.ts";
+import { capabilitiesOf } from "#core/platforms.ts";
 import { recordedBlocks } from "#cluster/growth/recorded-blocks.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import { openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
@@ -17,7 +18,7 @@ import { blockSupply } from "./block-supply.ts";
 import { type Grower, createGrower } from "./grower.ts";
 import { interfaceSupply } from "./interface-supply.ts";
 import type { ClusterPart } from "./join-cluster.ts";
-import type { Joined } from "./membership.ts";
+import type { Joined } from "./member-reconciler.ts";
 import { interfaceRecord, poolRecord } from "./pool-record.ts";
 import type { GivenPool } from "./pool-use.ts";
 import type { Supply } from "./supply.ts";
@@ -46,7 +47,7 @@ export function nodeGrower(
   const given = { pool, space: services.ledger.space };
   const closed = () => membership?.view().closed;
   const supply =
-    served.recorded.platform === "volcengine"
+    capabilitiesOf(served.recorded.platform).growth === "interfaces"
       ? interfaces(node, given, closed)
       : membership && blocks(node, given, membership.joined);
   const isGrowing = () => provisioningOf(served.recorded)?.growing === true;

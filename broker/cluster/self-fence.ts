@@ -30,6 +30,8 @@ export interface SelfFence {
    * the subnet is not set aside for it.
    */
   lost(reason: string, isSetAside: boolean): Promise<boolean>;
+  /** Another living machine holds some of its addresses, or no longer does. Holds over a restart. */
+  conflict(reason: string | undefined): Promise<void>;
   /** An operator empties the node, or does not any more. */
   drain(isDrained: boolean): Promise<void>;
   /** Stops after so many seconds without the store, 0: never. Where the two differ the earlier one holds until {@link settled}. */
@@ -47,6 +49,7 @@ export async function openSelfFence(options: SelfFenceOptions): Promise<SelfFenc
   let certain = (): Millis => known;
   let kept = before;
   let lost = promised.over;
+  let { conflict } = promised;
   let isDrained = promised.drained === true;
 
   async function keep(next: number): Promise<void> {
@@ -62,6 +65,7 @@ export async function openSelfFence(options: SelfFenceOptions): Promise<SelfFenc
   return {
     closed() {
       if (lost !== undefined) return lost;
+      if (conflict !== undefined) return conflict;
       if (isDrained) return "the node is being drained";
       if (seconds === 0 || clock.boottime() < certain() + seconds * SECOND) return undefined;
       return `the cluster has not heard of this node for ${seconds} s and may give its subnet to another`;
@@ -78,6 +82,11 @@ export async function openSelfFence(options: SelfFenceOptions): Promise<SelfFenc
       lost = reason;
       await keepPromises(memberFile, { over: reason });
       return true;
+    },
+    async conflict(reason) {
+      const isNew = reason !== conflict;
+      conflict = reason;
+      if (isNew) await keepPromises(memberFile, { conflict });
     },
     async drain(wanted) {
       const isNew = wanted !== isDrained;

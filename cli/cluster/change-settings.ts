@@ -6,6 +6,7 @@ import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
 import { useOfRanges } from "#core/cluster/cluster-ranges.ts";
 import { type ReclaimRules, type Thresholds, USUAL_RULES } from "#core/cluster/reclaim-rules.ts";
 import { BrokerError } from "#core/errors.ts";
+import { isCloud } from "#core/platforms.ts";
 import { keepPoolsApart } from "#cluster/pools-apart.ts";
 import {
   addedRanges,
@@ -52,6 +53,7 @@ export async function initCluster(context: Context, command: Command): Promise<v
   const central = await context.store(await context.config(command));
   await using _store = central.store;
   await context.terminal.progress("asking the store", () => refuseSecond(central));
+  await central.refuseUnfit?.();
   await keepPoolsApart(central, parent);
   const blocks = useOfRanges(wanted, []).reduce((sum, range) => sum + range.blocks, 0);
   const step = {
@@ -63,6 +65,7 @@ export async function initCluster(context: Context, command: Command): Promise<v
   await showAnswer(context, command, { dryRun, ...forPrograms(wanted), blocks }, () =>
     planInWords({ dryRun, steps: [step], changes }),
   );
+  noteManualNodes(context, options, wanted);
   if (dryRun) return;
   await context.terminal.progress("writing the settings", () => createCluster(central, wanted));
   context.terminal.err(
@@ -96,11 +99,23 @@ export async function changeSettings(context: Context, command: Command): Promis
   await showAnswer(context, command, { dryRun, ...forPrograms(after), changes }, () =>
     planInWords({ dryRun, steps: [{ action, target, detail }], changes }),
   );
+  noteManualNodes(context, options, after);
   if (dryRun || changes.length === 0) return;
   await context.terminal.progress("writing the settings", () =>
     editCluster(central, stored, after),
   );
   context.terminal.err("done: it holds for every node that registers from now on\n");
+}
+
+function noteManualNodes(
+  { terminal }: Context,
+  { reclaim }: Options,
+  { platform }: ClusterConfig,
+): void {
+  if (reclaim === "automatic" && !isCloud(platform))
+    terminal.err(
+      "note: only nodes that init set up in a cloud are reclaimed automatically. Other nodes keep serving without the store, and need cocoon-net node forget\n",
+    );
 }
 
 const rulesOf = ({ reclaim, threshold }: Options, before: ReclaimRules): ReclaimRules => ({

@@ -1,6 +1,7 @@
 // The reclaimer's hands: each line of standard input is a question about another machine, each line of standard output an answer.
 
 import { createInterface } from "node:readline";
+import { isCloud } from "#core/platforms.ts";
 import { cloudEnvironment } from "#config/load.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import {
@@ -36,7 +37,7 @@ type Remote = (platform: string) => Promise<RemoteAccess>;
 function remoteClouds(): Remote {
   const opened = new Map<string, Promise<RemoteAccess>>();
   return (platform) => {
-    if (platform !== "gke" && platform !== "volcengine")
+    if (!isCloud(platform))
       throw new BrokerError("unsupported-platform", `${platform} is no cloud that can be asked`);
     const access =
       opened.get(platform) ??
@@ -51,13 +52,20 @@ async function reply(
   remote: Remote,
   signal: AbortSignal,
 ): Promise<WorkerAnswer> {
-  const access = await remote(about.machine["platform"] ?? "");
+  const { platform = "" } = about.machine;
+  if (ask === "identify" && isCloud(platform)) {
+    const own = await withCloud(platform, { environment: cloudEnvironment() }, (cloud) =>
+      cloud.access.detect(signal),
+    );
+    return { id, instance: own?.instance };
+  }
+  const access = await remote(platform);
   const machine = remoteMachine(about);
   if (ask === "look") {
     const said = await access.look(machine, signal);
     return { id, said: { ...said, holds: [...said.holds] } };
   }
-  if (ask !== "fill") {
+  if (ask === "take" || ask === "give") {
     await access[ask](machine, signal);
     return { id };
   }

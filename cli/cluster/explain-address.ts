@@ -58,8 +58,8 @@ function forPeople(found: Omit<FoundAddress, "nonsense">, now: number): string {
     ["vm", lease?.vmID],
     ...nodes.map(({ node, isAlive, record }) => {
       const seen = time(record?.lastSeen);
-      const heard = seen === undefined ? "" : `, last seen ${seen}`;
-      return [`of ${node}`, `${isAlive ? "alive" : "nobody hears of it"}${heard}`] as const;
+      const heard = seen === undefined ? "" : `, last write ${seen}`;
+      return [`of ${node}`, isAlive ? "alive" : `silent${heard}`] as const;
     }),
   ];
   return formatPairs(

@@ -54,6 +54,14 @@ export async function forgetByName(
         ...holds.map(
           (target) => ({ action: "remove", target, detail: `from ${node}'s machine` }) as const,
         ),
+        ...leaving.inTransit.map(
+          ({ ip, move }) =>
+            ({
+              action: cloud ? "remove" : "keep",
+              target: `${ip}/32`,
+              detail: `its move is unfinished; it may be attached to ${move.places.map((place) => place.node).join(" or ")}${cloud ? "" : ": detach it by hand"}`,
+            }) as const,
+        ),
         { action: "remove", target: nameOf(leaving), detail: freed(leaving) },
       ],
     }),
@@ -68,7 +76,7 @@ export async function forgetByName(
   await freeByHand({
     central,
     hands,
-    leaving,
+    leaving: cloud ? leaving : { ...leaving, inTransit: [] },
     machine: holds.length > 0 ? machine : undefined,
     progress: (text, work) => terminal.progress(text, work),
     signal: context.interrupted(),

@@ -1,6 +1,6 @@
 // The pool of a machine that takes a node's place: from its cloud, as init makes it, or without one, as adopt does.
 
-import type { CloudPlatform } from "#core/platforms.ts";
+import { type CloudPlatform, isCloud } from "#core/platforms.ts";
 import type { CloudHands, NodeMachine } from "#cluster/reclaim/cloud-hands.ts";
 import type { NodeRecord } from "#cluster/records.ts";
 import type { Place } from "#cluster/takeover/place.ts";
@@ -34,7 +34,7 @@ export interface HeirPool {
 
 export async function heirPool(context: Context, config: Config, place: Place): Promise<HeirPool> {
   const { platform = "local" } = place.machine;
-  return platform === "gke" || platform === "volcengine"
+  return isCloud(platform)
     ? cloudPool(context, config, place, platform)
     : localPool(context, config, place);
 }

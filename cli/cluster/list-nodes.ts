@@ -6,7 +6,7 @@ import { BlockIndex } from "#core/cluster/block-index.ts";
 import { isSame } from "#core/cluster/move.ts";
 import { ownerOf } from "#cluster/moves/move-record.ts";
 import { type KnownMove, readMoves } from "#cluster/moves/read-moves.ts";
-import { type SeenNode, readNodes } from "#cluster/read-nodes.ts";
+import { type SeenNode, lastSeenOf, readNodes } from "#cluster/read-nodes.ts";
 import type { Context } from "#cli/context.ts";
 import { tellNonsense } from "#cli/nonsense-text.ts";
 import { showAnswer } from "#cli/output.ts";
@@ -19,8 +19,11 @@ export async function listNodes(context: Context, command: Command): Promise<voi
   const [{ nodes, nonsense }, moves] = await context.terminal.progress("reading the nodes", () =>
     Promise.all([readNodes(central), readMoves(central)]),
   );
-  await showAnswer(context, command, nodes.map(forPrograms), (wide) =>
-    nodeTable(nodes, wide, context.now()),
+  await showAnswer(
+    context,
+    command,
+    nodes.map((seen) => forPrograms(seen, context.now())),
+    (wide) => nodeTable(nodes, wide, context.now()),
   );
   tellNonsense(context.terminal, nonsense);
   tellMoves(context, moves, nodes);
@@ -55,7 +58,7 @@ const sizeOf = ({ blocks, record }: SeenNode): number =>
     ? record.size
     : blocks.reduce((sum, block) => sum + guestAddresses(block), 0);
 
-const forPrograms = (seen: SeenNode) => ({
+const forPrograms = (seen: SeenNode, now: number) => ({
   node: seen.node,
   epoch: seen.epoch,
   status: seen.status,
@@ -67,7 +70,7 @@ const forPrograms = (seen: SeenNode) => ({
         used: seen.record.used,
         lag: seen.record.lag,
         version: seen.record.version,
-        lastSeen: seen.record.lastSeen,
+        lastSeen: lastSeenOf(seen, now),
         fence: seen.record.fence,
         closed: seen.record.closed,
         eniIDs: seen.record.eniIDs,
@@ -78,7 +81,7 @@ function nodeTable(nodes: readonly SeenNode[], wide: boolean, now: number): stri
   const header = ["NODE", "STATUS", "SUBNET", "USED", "LAG", "VERSION", "SEEN"];
   const rows = nodes.map((seen) => {
     const { node, epoch, status, blocks, record } = seen;
-    const time = Date.parse(record?.lastSeen ?? "");
+    const time = Date.parse(lastSeenOf(seen, now));
     return [
       node,
       status,

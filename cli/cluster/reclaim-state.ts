@@ -1,6 +1,7 @@
 // cocoon-net reclaim: what is on its way back, and the brake.
 
 import type { Command } from "commander";
+import { readRules } from "#cluster/cluster-settings.ts";
 import { pauseReclaim, resumeReclaim } from "#cluster/reclaim/pause.ts";
 import { readReclaim } from "#cluster/reclaim/reclaim-view.ts";
 import type { Context } from "#cli/context.ts";
@@ -59,5 +60,10 @@ export async function resumeByHand(context: Context, command: Command): Promise<
   const central = await context.store(await context.config(command));
   await using _store = central.store;
   await resumeReclaim(central);
-  context.terminal.err("done: dead nodes' addresses come back again\n");
+  const { reclaim } = await readRules(central);
+  const next =
+    reclaim === "manual"
+      ? "next: reclaim is manual; free a dead node with cocoon-net node forget\n"
+      : "";
+  context.terminal.err(`done: reclaim is resumed\n${next}`);
 }

@@ -2,6 +2,7 @@
 
 import { setTimeout } from "node:timers/promises";
 import { BrokerError, inWords, toBrokerError } from "#core/errors.ts";
+import { isCloud } from "#core/platforms.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import type { Config } from "#config/load.ts";
 import { planAdoption } from "#provision/adoption.ts";
@@ -47,7 +48,7 @@ export async function registerNode(
 
 async function takePool(context: Context, config: Config): Promise<void> {
   const { platform = "local" } = config;
-  if (platform !== "local")
+  if (isCloud(platform))
     throw new BrokerError("invalid-config", `--register is not for platform ${platform}`, {
       hint: "run cocoon-net init: it obtains the node's addresses from the cloud",
     });

@@ -1,15 +1,17 @@
 // cocoon-net daemon --rejoin: a node whose subnet was given to others is set up anew, with the choices that its pool records.
 
-import { readFile, rm } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import * as z from "zod/mini";
+import { isCloud } from "#core/platforms.ts";
 import type { Config } from "#config/load.ts";
-import { BrokerError, hasCode } from "#core/errors.ts";
+import { BrokerError } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import { MEMBER_FILE, readPromises } from "#state/member-file.ts";
 import { type PoolFile, readPoolFile } from "#state/pool-file.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
+import { readBounded } from "#state/read-bounded.ts";
 import { replaceFile } from "#state/replace-file.ts";
 import type { Context } from "#cli/context.ts";
 import { EXIT_DEGRADED, EXIT_OK, EXIT_USAGE } from "#cli/exit-codes.ts";
@@ -18,6 +20,7 @@ import { runOwnCommand } from "#cli/own-command.ts";
 /** In the state folder while a node is being set up anew: teardown takes pool.json away, and its choices with it. */
 const FILE = "rejoin.json";
 const MODE = 0o600;
+const MAX_BYTES = 1_048_576;
 /** Between two tries of a part. */
 const RETRY: Millis = 10 * SECOND;
 
@@ -71,12 +74,8 @@ const untilInterrupted = (signal: AbortSignal): Promise<void> =>
   delay(RETRY, undefined, { signal }).catch(() => undefined);
 
 async function begun(path: string): Promise<Anew | undefined> {
-  try {
-    return z.parse(schema, JSON.parse(await readFile(path, "utf8")));
-  } catch (thrown) {
-    if (hasCode(thrown, "ENOENT")) return undefined;
-    throw thrown;
-  }
+  const text = await readBounded(path, MAX_BYTES);
+  return text === undefined ? undefined : z.parse(schema, JSON.parse(text));
 }
 
 const isOver = async ({ stateDir }: Config): Promise<boolean> =>
@@ -94,7 +93,7 @@ async function planAnew(path: string, pool: PoolFile | undefined): Promise<Anew 
 }
 
 const isFromCloud = (pool: PoolFile): boolean =>
-  pool.platform !== "local" && provisioningOf(pool)?.state !== "adopted";
+  isCloud(pool.platform) && provisioningOf(pool)?.state !== "adopted";
 
 /** Flags that bring the same settings about; subnet and gateway are the cluster's to give. */
 function choicesOf(pool: PoolFile): string[] {

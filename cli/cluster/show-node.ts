@@ -4,7 +4,7 @@ import type { Command } from "commander";
 import { formatPrefix } from "#core/address/prefix.ts";
 import { BrokerError } from "#core/errors.ts";
 import { leasedOn } from "#cluster/drain-node.ts";
-import { readNodes } from "#cluster/read-nodes.ts";
+import { lastSeenOf, readNodes } from "#cluster/read-nodes.ts";
 import type { Context } from "#cli/context.ts";
 import { showAnswer } from "#cli/output.ts";
 import { formatPairs, oneLine } from "#cli/text-table.ts";
@@ -24,16 +24,25 @@ export async function showNode(context: Context, command: Command, name: string)
   const blocks = seen.blocks.map(formatPrefix);
   const leased = await leasedOn(central, seen);
   const earlier = machines.slice(0, -1).map((one) => `${node}@${one.epoch}`);
-  const data = { node, epoch, status, blocks, leased, earlier, ...record };
+  const lastSeen = lastSeenOf(seen, context.now());
+  const data = {
+    node,
+    epoch,
+    status,
+    blocks,
+    leased,
+    earlier,
+    ...(record && { ...record, lastSeen }),
+  };
   await showAnswer(context, command, data, () =>
     formatPairs([
       ["node", `${node} (epoch ${epoch})`],
       ["status", status],
       ["subnet", blocks.join(" ") || "none"],
       ["in use", `${leased} addresses`],
-      ["last seen", record?.lastSeen ? relative(Date.parse(record.lastSeen), context.now()) : "-"],
-      ["gives nothing new away", record?.closed ? oneLine(record.closed) : "no"],
-      ["cut off, it stops", record?.fence ? `after ${record.fence} s` : "never"],
+      ["last seen", lastSeen ? relative(Date.parse(lastSeen), context.now()) : "-"],
+      ["allocates addresses", record?.closed ? `no: ${oneLine(record.closed)}` : "yes"],
+      ["stops when cut off", record?.fence ? `after ${record.fence} s` : "no"],
       [
         "machine",
         Object.values(record?.machine ?? {})

@@ -1,14 +1,14 @@
 // cocoon-net cluster: the ranges that nodes get their blocks from, and the settings that all of them share.
 
-import { Command, Option } from "commander";
+import { Command, InvalidArgumentError, Option } from "commander";
 import { RECLAIM_MODES, type Thresholds, USUAL_THRESHOLDS } from "#core/cluster/reclaim-rules.ts";
 import { BrokerError } from "#core/errors.ts";
+import { PLATFORMS, type Platform } from "#core/platforms.ts";
+import { parseSeconds } from "#core/written-values.ts";
 import type { Context } from "#cli/context.ts";
 import { outputOption } from "#cli/output.ts";
 import { USUAL_LENGTH, prefixesOption } from "#cli/prefix-options.ts";
 import { addSettings } from "#cli/setting-options.ts";
-
-const platforms = ["local", "gke", "volcengine"] as const;
 
 export function clusterCommand(context: Context): Command {
   const command = new Command("cluster")
@@ -32,9 +32,9 @@ const withSettings = (command: Command): Command =>
       )
       .addOption(prefixesOption("reserve", "blocks of these ranges that no node gets; '' for none"))
       .addOption(
-        new Option("--platform <name>", "where the nodes are; local: in no cloud").choices(
-          platforms,
-        ),
+        new Option("--platform <name>", "where the nodes run; local: in no cloud")
+          .choices(PLATFORMS)
+          .argParser(platformOf),
       )
       .addOption(
         new Option(
@@ -117,13 +117,26 @@ function lengthOf(text: string): number {
   });
 }
 
+function platformOf(text: string): Platform {
+  const platform = PLATFORMS.find((name) => name === text.toLowerCase());
+  if (platform !== undefined) return platform;
+  throw new InvalidArgumentError(`Allowed choices are ${PLATFORMS.join(", ")}.`);
+}
+
+const MAX_SECONDS = 9_999_999;
+
 function thresholdsOf(text: string, before: Partial<Thresholds> = {}): Partial<Thresholds> {
   const named = text.split(",").map((part) => {
-    const [, name = "", seconds] = /^([a-zA-Z]+)=([0-9]{1,7})$/.exec(part.trim()) ?? [];
-    if (Object.hasOwn(USUAL_THRESHOLDS, name)) return [name, Number(seconds)];
-    throw new BrokerError("invalid-request", `--threshold ${part} names no time of a cluster`, {
-      hint: `write one or more of ${Object.keys(USUAL_THRESHOLDS).join(", ")}, for example fence=600`,
-    });
+    const [, name = "", value = ""] = /^([a-zA-Z]+) *= *(.*)$/.exec(part.trim()) ?? [];
+    const seconds = /^\d+$/.test(value) ? Number(value) : (parseSeconds(value) ?? Infinity);
+    if (Object.hasOwn(USUAL_THRESHOLDS, name) && seconds <= MAX_SECONDS) return [name, seconds];
+    throw new BrokerError(
+      "invalid-request",
+      `--threshold ${part} is not a known threshold with a duration`,
+      {
+        hint: `write one or more of ${Object.keys(USUAL_THRESHOLDS).join(", ")}, in seconds or with a unit, for example fence=600,alert=90s,giveUp=5m`,
+      },
+    );
   });
   return { ...before, ...Object.fromEntries(named) };
 }

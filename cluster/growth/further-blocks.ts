@@ -14,6 +14,7 @@ import { BrokerError } from "#core/errors.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { readWithin } from "#cluster/read-addresses.ts";
 import { type ClusterConfig, readClusterConfig } from "#cluster/records.ts";
+import { awaitRecovery } from "#cluster/recovery.ts";
 import { type KnownBlock, type Member, readBlocks } from "#cluster/registration.ts";
 import { setAside } from "#cluster/set-aside.ts";
 import { settle } from "#cluster/settle.ts";
@@ -68,11 +69,12 @@ export function reserveNamed(
 }
 
 /** So many free blocks of the cluster's size, or fewer. Throws `pool-exhausted` when there is none. */
-export function reserveBlocks(
+export async function reserveBlocks(
   central: CentralStore,
   member: NamedMember,
   count: number,
 ): Promise<readonly Prefix[]> {
+  await awaitRecovery(central.store, central.keys);
   return take(central, member, (config, blocks) => {
     const taken = blocks.map(({ prefix }) => prefix);
     const found: Prefix[] = [];
@@ -106,7 +108,7 @@ export async function restoreBlocks(
         { hint: "the store was put back to an earlier time: forget that node if it is gone" },
       );
     }
-    return had;
+    return had.filter((prefix) => !blocks.some((block) => overlaps(block.prefix, prefix)));
   });
 }
 

@@ -3,6 +3,7 @@
 import type { Ip, Mac } from "#core/address/address.ts";
 import { type MoveRefusal, planMove } from "#core/cluster/move.ts";
 import { BrokerError } from "#core/errors.ts";
+import { capabilitiesOf } from "#core/platforms.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import type { CloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import { settle } from "#cluster/settle.ts";
@@ -116,11 +117,13 @@ function refusal(refused: MoveRefusal, ip: Ip, to: string, seen: SeenAddress): B
 }
 
 function unsupported(ip: Ip, { from, to }: SeenAddress): BrokerError {
-  const platforms = [from, to].map((one) => one?.platform);
-  return platforms.includes("volcengine")
+  const platform = [from, to]
+    .map((one) => one?.platform)
+    .find((name) => capabilitiesOf(name).secondaryNics);
+  return platform !== undefined
     ? new BrokerError(
         "unsupported",
-        `${ip} cannot move by itself on Volcengine: the VPC drops what an interface sends from outside its own subnet`,
+        `${ip} cannot move by itself on ${platform}: the VPC drops what an interface sends from outside its own subnet`,
         { hint: "a node's subnet can move as a whole (docs/moves.md)" },
       )
     : new BrokerError(

@@ -3,7 +3,6 @@
 import { type Ip, ipFromNumber, parseIp, parseMac } from "#core/address/address.ts";
 import { type Prefix, containsIp, formatPrefix, prefixOf } from "#core/address/prefix.ts";
 import { type Member, type MoveParty, type MoveView, isSame } from "#core/cluster/move.ts";
-import { describeOwner } from "#core/ledger/lease.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { parseBlock } from "#cluster/keys.ts";
 import { FORGOTTEN } from "#cluster/read-nodes.ts";
@@ -130,10 +129,12 @@ function partyIn(
 function leaseIn(entry: Entry | undefined): MovedLease | undefined {
   const read = readAddress(entry?.value ?? "");
   if ("fault" in read) return undefined;
-  const { state, mac: text, holder, expiry: until, vmID, sticky } = read.value;
+  const { state, mac: text, holderKind, expiry: until, vmID, sticky } = read.value;
   const name = sticky && { sticky };
   if (state === "cooling" && name) return { until, ...name };
   const mac = state === "leased" ? parseMac(text) : undefined;
-  if (mac === undefined || holder !== describeOwner({ kind: "guest", mac })) return undefined;
+  // Older releases wrote no kind. There a lease with a MAC and an end is a guest's.
+  const isGuest = holderKind === undefined ? until !== "" : holderKind === "guest";
+  if (mac === undefined || !isGuest) return undefined;
   return { mac, until, ...name, ...(vmID && { vmID }) };
 }

@@ -40,10 +40,15 @@ export interface FillingHands {
   fill(machine: NodeMachine, filling: Filling, signal: AbortSignal): Promise<readonly string[]>;
 }
 
+interface MetadataClient {
+  /** The instance ID of the machine that asks, from the metadata server of that cloud; undefined where none answers. */
+  identify(platform: string, signal: AbortSignal): Promise<string | undefined>;
+}
+
 /** One line of JSON each, from the worker's standard input and to its standard output. */
 export const questionSchema = z.object({
   id: z.number(),
-  ask: z.enum(["look", "take", "give", "fill"]),
+  ask: z.enum(["look", "take", "give", "fill", "identify"]),
   about: z.object({
     node: z.string(),
     machine: z.record(z.string(), z.string()),
@@ -61,6 +66,7 @@ const stateSchema = z.object({
 const answerSchema = z.object({
   id: z.number(),
   said: z.optional(stateSchema),
+  instance: z.optional(z.string()),
   addresses: z.optional(z.array(z.string())),
   failed: z.optional(z.object({ code: z.enum(errorCodes), message: z.string(), hint: z.string() })),
 });
@@ -80,7 +86,7 @@ const ownWorker = (): readonly [string, ...string[]] => [
 export function openCloudHands(
   command = ownWorker(),
   answerLimit = ANSWER_LIMIT,
-): CloudHands & FillingHands & Disposable {
+): CloudHands & FillingHands & MetadataClient & Disposable {
   const waiting = new Map<number, Answered>();
   let worker: ChildProcess | undefined;
   let last = 0;
@@ -141,6 +147,10 @@ export function openCloudHands(
       const { said } = await ask("look", about, signal);
       if (said !== undefined) return said;
       throw new BrokerError("cloud-unavailable", "the cloud worker said nothing of the machine");
+    },
+    async identify(platform, signal) {
+      const about = { node: "", machine: { platform }, eniIDs: [], blocks: [] };
+      return (await ask("identify", about, signal)).instance;
     },
     take: async (about, signal) => void (await ask("take", about, signal)),
     give: async (about, signal) => void (await ask("give", about, signal)),

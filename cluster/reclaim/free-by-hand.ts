@@ -6,6 +6,7 @@ import { readRules } from "#cluster/cluster-settings.ts";
 import { type Leaving, forgetNode } from "#cluster/forget-node.ts";
 import { holdPlace } from "#cluster/takeover/claim.ts";
 import type { CloudHands, NodeMachine } from "#cluster/reclaim/cloud-hands.ts";
+import { detachInTransit } from "./detach-in-transit.ts";
 
 export interface FreeingByHand {
   readonly central: CentralStore;
@@ -39,6 +40,10 @@ export async function freeByHand(options: FreeingByHand): Promise<void> {
           hint: "run the same command again: it goes on from there",
         });
       });
+    if (leaving.inTransit.length > 0)
+      await progress("detaching addresses that were being moved", () =>
+        detachInTransit(central, hands, leaving.inTransit, signal),
+      );
     await progress(`forgetting ${node}`, () => forgetNode(central, leaving, [token]));
   } finally {
     await session.close();

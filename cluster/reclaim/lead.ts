@@ -5,11 +5,19 @@ import { type ReclaimAction, nextStep } from "#core/cluster/reclaim.ts";
 import { toBrokerError } from "#core/errors.ts";
 import type { ReclaimEvent } from "#core/events.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
+import type { NodeRecord, Predecessor } from "#cluster/records.ts";
 import { holdBrake } from "./hold-brake.ts";
 import type { NodeMachine } from "./cloud-hands.ts";
 import type { DueStep, Leadership, Memory } from "./leadership.ts";
 import { type SeenMoves, leftMoves } from "./left-moves.ts";
-import { type KnownNode, type KnownSaga, type ReclaimView, readReclaim } from "./reclaim-view.ts";
+import {
+  type KnownNode,
+  type KnownSaga,
+  type ReclaimView,
+  type ReplacedNode,
+  readReclaim,
+} from "./reclaim-view.ts";
+import type { Saga } from "./saga-record.ts";
 import { Transitions } from "./transitions.ts";
 
 /** Nodes whose steps are made side by side: the cloud's API is shared with those who want addresses now. */
@@ -51,10 +59,11 @@ export async function lead(leadership: Leadership, signal: AbortSignal): Promise
 }
 
 function remember(view: ReclaimView, memories: Map<string, Memory>, now: Millis): void {
-  for (const name of new Set([...memories.keys(), ...view.nodes.keys(), ...view.sagas.keys()])) {
+  const names = [memories, view.nodes, view.replaced, view.sagas].flatMap((one) => [...one.keys()]);
+  for (const name of new Set(names)) {
     const memory = memories.get(name) ?? {};
     memories.set(name, memory);
-    const node = view.nodes.get(name);
+    const node = view.replaced.has(name) ? { isAlive: false } : view.nodes.get(name);
     const known = view.sagas.get(name);
     const revision = known?.entry.revision;
     if (revision !== memory.saga?.revision)
@@ -87,18 +96,23 @@ function dueSteps(
     .toSorted((one, other) => one.since - other.since)
     .flatMap(({ name, memory }) => {
       const [node, known] = [view.nodes.get(name), view.sagas.get(name)];
+      const replaced = view.replaced.get(name);
+      // A name has one saga at a time, which runs under the plain name.
+      if (replaced !== undefined && view.sagas.has(replaced.name)) return [];
+      const about = { name, node, known, replaced, memory, view };
+      const { fence = 0, machine = {}, epoch } = subjectOf(about) ?? {};
       const { action, notice } = nextStep(
         {
           silent: memory.silentSince === undefined ? 0 : now - memory.silentSince,
-          fence: known?.saga.fence ?? node?.record.fence ?? 0,
-          hasProof: Object.keys(known?.saga.machine ?? node?.record.machine ?? {}).length > 0,
+          fence,
+          hasProof: Object.keys(machine).length > 0,
           saga: known && {
             step: known.saga.step,
             lasted: now - (memory.saga?.since ?? now),
             rest: known.saga.rest * SECOND,
             heirSilent: known.saga.heir === "" ? undefined : now - (memory.heirSilentSince ?? now),
           },
-          cloud: memory.cloud?.said,
+          cloud: memory.cloud?.epoch === epoch ? memory.cloud?.said : undefined,
         },
         view.rules,
         isSuspended,
@@ -106,7 +120,6 @@ function dueSteps(
       if (notice !== undefined)
         tellOnce(leadership, memory, { event: `node.${notice}`, node: name });
       if (action === "wait") return [];
-      const about = { name, node, known, memory, view };
       return [{ name, step: (signal) => make(leadership, action, about, signal) }];
     });
 }
@@ -115,6 +128,7 @@ interface About {
   readonly name: string;
   readonly node: KnownNode | undefined;
   readonly known: KnownSaga | undefined;
+  readonly replaced: ReplacedNode | undefined;
   readonly memory: Memory;
   readonly view: ReclaimView;
 }
@@ -131,12 +145,12 @@ async function make(
   try {
     if (action === "look") {
       const said = await hands.look(silentMachine(about), signal);
-      memory.cloud = { said, at: clock.boottime() };
+      memory.cloud = { said, epoch: subjectOf(about)?.epoch, at: clock.boottime() };
       return;
     }
     memory.cloud = undefined;
     if (action === "take") await hands.take(silentMachine(about), signal);
-    else if (await change(leadership, action, about))
+    else if (await change(leadership, action, about, signal))
       tell({ event: "reclaim.step", node: name, step: action });
     else rest = period;
   } catch (thrown) {
@@ -150,14 +164,16 @@ async function make(
 }
 
 function change(
-  { central, token }: Leadership,
+  { central, token, hands }: Leadership,
   action: Exclude<ReclaimAction, "wait" | "look" | "take">,
-  { name, node, known, view }: About,
+  { name, node, known, replaced, view }: About,
+  signal: AbortSignal,
 ): Promise<boolean> {
   const { keys } = central;
   // Nobody has suspended reclaim since the step was decided.
   const brake = { key: keys.brake, is: view.brakeEntry?.revision ?? "absent" } as const;
-  const transitions = new Transitions(central, [token, brake]);
+  const transitions = new Transitions(central, [token, brake, { key: keys.pause, is: "absent" }]);
+  if (action === "fence" && replaced !== undefined) return transitions.fenceReplaced(replaced);
   if (action === "fence") return node === undefined ? no : transitions.fence(node);
   if (known === undefined) return no;
   switch (action) {
@@ -170,7 +186,7 @@ function change(
     case "rest":
       return transitions.rest(known, view.rules.thresholds, Date.now());
     case "free":
-      return transitions.free(name, known);
+      return transitions.free(name, known, hands, signal);
     default:
       return action satisfies never;
   }
@@ -178,8 +194,14 @@ function change(
 
 const no = Promise.resolve(false);
 
-function silentMachine({ name, node, known }: About): NodeMachine {
-  const { machine = {}, eniIDs = [] } = known?.saga ?? node?.record ?? {};
+/** The machine that the next step is about. */
+const subjectOf = ({ node, known, replaced }: About): Saga | NodeRecord | Predecessor | undefined =>
+  known?.saga ?? (node ?? replaced)?.record;
+
+function silentMachine(about: About): NodeMachine {
+  const { known, replaced } = about;
+  const { name } = replaced ?? about;
+  const { machine = {}, eniIDs = [] } = subjectOf(about) ?? {};
   return { node: name, machine, eniIDs, blocks: known?.saga.blocks ?? [] };
 }
 

@@ -31,7 +31,9 @@ export interface Memory {
   /** The step that its saga is at, as the revision that wrote it. */
   saga?: { readonly revision: bigint; readonly since: Millis } | undefined;
   heirSilentSince?: Millis | undefined;
-  cloud?: { readonly said: MachineState; readonly at: Millis } | undefined;
+  cloud?:
+    | { readonly said: MachineState; readonly epoch: number | undefined; readonly at: Millis }
+    | undefined;
   /** What was told last: the same is not told again. */
   told?: string | undefined;
   /** Its last step ended then; what was read before does not know of it. Or it is not to be tried before. */

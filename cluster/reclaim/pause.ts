@@ -23,9 +23,15 @@ async function write(
 ): Promise<void> {
   const { store, keys } = central;
   const view = await readReclaim(central);
-  const value = JSON.stringify({ ...NO_BRAKE, ...next(view) });
+  const brake = { ...NO_BRAKE, ...next(view) };
+  const value = JSON.stringify(brake);
+  // Older reclaimers read only the shared key, which nodes can write too.
+  const changes = [
+    { key: keys.brake, value },
+    { key: keys.pause, ...(brake.suspended !== "" && { value }) },
+  ];
   const conditions = [{ key: keys.brake, is: view.brakeEntry?.revision ?? "absent" }] as const;
-  const outcome = await settle(store, conditions, [{ key: keys.brake, value }]);
+  const outcome = await settle(store, conditions, changes);
   if (!outcome.made)
     throw new BrokerError("stale-call", "the brake was moved by somebody else meanwhile", {
       hint: "look at it by cocoon-net reclaim list, then run this command again",

@@ -71,12 +71,16 @@ async function becomeLeader(
 ): Promise<Condition | undefined> {
   const value = JSON.stringify({ name, since: new Date().toISOString() });
   while (!signal.aborted) {
-    const outcome = await store.transaction({
-      id: randomUUID(),
-      conditions: [{ key: keys.leader, is: "absent" }],
-      changes: [{ key: keys.leader, value, session }],
-    });
-    if (outcome.made) return { key: keys.leader, is: outcome.revision };
+    // A refused transaction is a write too, so a reclaimer that waits only reads.
+    const [leader] = await store.get([keys.leader]);
+    if (leader === undefined) {
+      const outcome = await store.transaction({
+        id: randomUUID(),
+        conditions: [{ key: keys.leader, is: "absent" }],
+        changes: [{ key: keys.leader, value, session }],
+      });
+      if (outcome.made) return { key: keys.leader, is: outcome.revision };
+    }
     await delay(period, undefined, { signal }).catch(() => undefined);
   }
   return undefined;

@@ -10,11 +10,13 @@ import { SECOND } from "#core/time.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { forgetNode, planForgetting } from "#cluster/forget-node.ts";
 import { readWithin } from "#cluster/read-addresses.ts";
-import { readAddress } from "#cluster/records.ts";
+import { type NodeRecord, type Predecessor, readAddress } from "#cluster/records.ts";
 import { readBlocks } from "#cluster/registration.ts";
 import { settle } from "#cluster/settle.ts";
 import type { Condition } from "#cluster/store.ts";
-import type { KnownNode, KnownSaga } from "./reclaim-view.ts";
+import type { CloudHands } from "./cloud-hands.ts";
+import { detachInTransit } from "./detach-in-transit.ts";
+import type { KnownNode, KnownSaga, ReplacedNode } from "./reclaim-view.ts";
 import { type Saga, newStep } from "./saga-record.ts";
 
 const CHANGED: ReadonlySet<ErrorCode> = new Set(["stale-call", "unknown-lease"]);
@@ -34,21 +36,8 @@ export class Transitions {
 
   /** The epoch ends in the moment in which the saga begins, and only while nobody hears of the node. */
   async fence({ name, record, entry }: KnownNode): Promise<boolean> {
-    const { store, keys } = this.#central;
-    const { epoch, fence, machine = {}, eniIDs } = record;
-    const blocks = (await readBlocks(store, keys))
-      .filter((block) => block.node === name && block.epoch === epoch)
-      .map(({ prefix }) => formatPrefix(prefix));
-    const saga: Saga = {
-      ...newStep("fencing"),
-      epoch,
-      fence,
-      rest: 0,
-      machine,
-      eniIDs,
-      blocks,
-      heir: "",
-    };
+    const { keys } = this.#central;
+    const saga = await this.#newSaga(name, record);
     return this.#make(
       [
         { key: keys.sessions(name), is: "absent" },
@@ -60,6 +49,25 @@ export class Transitions {
         { key: keys.reclaim(name), value: JSON.stringify(saga) },
       ],
     );
+  }
+
+  /** Its epoch ended when another machine took its name. That machine's record stays as it is. */
+  async fenceReplaced({ name, record, block }: ReplacedNode): Promise<boolean> {
+    const { keys } = this.#central;
+    const value = JSON.stringify(await this.#newSaga(name, record));
+    return this.#make(
+      [block, { key: keys.reclaim(name), is: "absent" }, { key: keys.heirs(name), is: "absent" }],
+      [{ key: keys.reclaim(name), value }],
+    );
+  }
+
+  async #newSaga(name: string, record: NodeRecord | Predecessor): Promise<Saga> {
+    const { store, keys } = this.#central;
+    const { epoch, fence, machine = {}, eniIDs } = record;
+    const blocks = (await readBlocks(store, keys))
+      .filter((block) => block.node === name && block.epoch === epoch)
+      .map(({ prefix }) => formatPrefix(prefix));
+    return { ...newStep("fencing"), epoch, fence, rest: 0, machine, eniIDs, blocks, heir: "" };
   }
 
   /** Where another machine has the name by now, this one's block stays set aside until a person frees it. */
@@ -104,10 +112,17 @@ export class Transitions {
   }
 
   /** Cut off anywhere, it can be done again: the saga goes last. */
-  async free(node: string, { entry, saga }: KnownSaga): Promise<boolean> {
+  async free(
+    node: string,
+    { entry, saga }: KnownSaga,
+    hands: CloudHands,
+    signal: AbortSignal,
+  ): Promise<boolean> {
     const own = [...this.#own, { key: entry.key, is: entry.revision }];
     try {
-      await forgetNode(this.#central, await planForgetting(this.#central, node, saga.epoch), own);
+      const leaving = await planForgetting(this.#central, node, saga.epoch);
+      await detachInTransit(this.#central, hands, leaving.inTransit, signal);
+      await forgetNode(this.#central, leaving, own);
       return true;
     } catch (thrown) {
       // Somebody changed it meanwhile, or has freed it by hand.

@@ -1,8 +1,8 @@
 // The dead node's blocks become the heir's: in one transaction, so that each is somebody's at every moment, and never two machines'.
 
 import type { CentralStore } from "#cluster/central-store.ts";
+import { forgottenRecord } from "#cluster/forget-node.ts";
 import { type Newcomer, join } from "#cluster/join.ts";
-import { FORGOTTEN } from "#cluster/read-nodes.ts";
 import type { Member } from "#cluster/registration.ts";
 import type { Condition, Session } from "#cluster/store.ts";
 import type { Estate } from "./estate.ts";
@@ -25,7 +25,7 @@ export function handOver(
   const { epoch } = saga;
   // Under its own name the heir's registration says what there is to say. The epoch stays, by which the machine is known if it comes back.
   const isLeft = node !== newcomer.node && record?.record.epoch === epoch;
-  const forgotten = JSON.stringify({ instance: "", epoch, status: FORGOTTEN });
+  const instance = record?.record.epoch === epoch ? record.record.instance : undefined;
   return join(central, session, {
     ...newcomer,
     subnet,
@@ -43,9 +43,10 @@ export function handOver(
       changes: [
         { key: token.key },
         { key: known.entry.key },
-        ...(isLeft
-          ? [{ key: record.entry.key, value: forgotten }, { key: keys.subnets(node) }]
-          : []),
+        ...(instance === undefined
+          ? []
+          : [{ key: keys.ended(node), value: JSON.stringify({ epoch, instance }) }]),
+        ...(isLeft ? [forgottenRecord(record.entry, epoch), { key: keys.subnets(node) }] : []),
       ],
     },
   });

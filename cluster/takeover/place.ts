@@ -10,6 +10,7 @@ import {
 } from "#core/address/prefix.ts";
 import { type Member, isSame } from "#core/cluster/move.ts";
 import { BrokerError } from "#core/errors.ts";
+import { capabilitiesOf } from "#core/platforms.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { seeAddress } from "#cluster/moves/move-view.ts";
 import { readWithin } from "#cluster/read-addresses.ts";
@@ -70,7 +71,10 @@ export async function readPlace(
   const subnet = own.prefix;
   const further = held.filter((block) => block !== own);
   const prefixes = held.map(({ prefix }) => prefix);
-  if (further.length > MOST_FURTHER || (further.length > 0 && machine["platform"] !== "gke"))
+  if (
+    further.length > MOST_FURTHER ||
+    (further.length > 0 && capabilitiesOf(machine["platform"]).growth !== "blocks")
+  )
     throw unsupported(`node ${node} has several blocks: ${prefixes.map(formatPrefix).join(" ")}`);
   const strangers = all.filter((one) => !held.includes(one) && overlaps(one.prefix, subnet));
   const [stranger] = strangers;

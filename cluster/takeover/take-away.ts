@@ -8,8 +8,8 @@ import type { Clock } from "#core/ports.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import type { CloudHands, NodeMachine } from "#cluster/reclaim/cloud-hands.ts";
-import type { KnownNode, KnownSaga } from "#cluster/reclaim/reclaim-view.ts";
-import { readBrake, readSaga } from "#cluster/reclaim/saga-record.ts";
+import { type KnownNode, type KnownSaga, brakeIn } from "#cluster/reclaim/reclaim-view.ts";
+import { readSaga } from "#cluster/reclaim/saga-record.ts";
 import { Transitions } from "#cluster/reclaim/transitions.ts";
 import { readNode } from "#cluster/records.ts";
 import type { Condition } from "#cluster/store.ts";
@@ -109,10 +109,11 @@ interface Look extends TakenAway {
 async function look({ central, estate, token }: TakingAway): Promise<Look> {
   const { store, keys } = central;
   const { node: name } = estate;
-  const [entry, heir, brake, named] = await store.get([
+  const [entry, heir, brake, pause, named] = await store.get([
     keys.reclaim(name),
     token.key,
     keys.brake,
+    keys.pause,
     keys.nodes(name),
   ]);
   const saga = readSaga(entry?.value ?? "");
@@ -120,7 +121,7 @@ async function look({ central, estate, token }: TakingAway): Promise<Look> {
     throw new BrokerError("stale-call", `this machine is no longer heir of ${name}`, {
       hint: "see cocoon-net reclaim list, then run this command again",
     });
-  const braked = readBrake(brake?.value ?? "{}");
+
   const record = readNode(named?.value ?? "");
   return {
     known: { saga: saga.value, entry, isClaimed: true },
@@ -128,8 +129,7 @@ async function look({ central, estate, token }: TakingAway): Promise<Look> {
       named === undefined || "fault" in record
         ? undefined
         : { name, record: record.value, entry: named, isAlive: false },
-    suspended:
-      "value" in braked ? braked.value.suspended : `${keys.shown(keys.brake)} makes no sense`,
+    suspended: brakeIn(brake, pause).suspended,
   };
 }
 

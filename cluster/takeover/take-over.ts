@@ -48,7 +48,7 @@ export async function takeOver(options: TakingOver): Promise<Member> {
   const rested = Date.now() + rules.thresholds.reuse * SECOND;
   await keepLeases(inheritedLeases(estate, rested));
   // Nothing is given away here yet, so that the promise holds, and the cluster can act if this machine dies too.
-  const seconds = fenceOf(rules);
+  const seconds = fenceOf(rules, Object.keys(estate.machine).length > 0);
   if (seconds > 0) {
     const fence = { seconds, bootId, certain: clock.boottime() };
     await keepPromises(memberFile, { fence });

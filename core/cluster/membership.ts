@@ -9,6 +9,8 @@ export interface Identity {
   readonly instance: string;
   /** 0 until the node was registered once. */
   readonly epoch: number;
+  /** Its epoch under another cluster ID. A cluster that was created again may still have keys with that epoch. */
+  readonly formerEpoch?: number;
 }
 
 /** What the store has under the node's name. */
@@ -51,6 +53,8 @@ export interface ClusterView {
   readonly blocks: readonly Block[];
   readonly known: KnownNode | undefined;
   readonly living: LivingNode | undefined;
+  /** The last machine of this name that was forgotten. It counts even if the node's record is lost. */
+  readonly tombstone?: Identity | undefined;
 }
 
 export type Refusal =
@@ -80,19 +84,24 @@ export type Admission =
  */
 export function admit(applicant: Applicant, view: ClusterView): Admission {
   const { identity, node, inherits } = applicant;
-  const { known, living } = view;
+  const { known, living, tombstone } = view;
   const isKnown = known?.instance === identity.instance;
-  const latest = known?.epoch ?? 0;
+  const latest = (known ?? tombstone)?.epoch ?? 0;
+  if (!isKnown && tombstone?.instance === identity.instance)
+    return { refused: "replaced", epoch: latest };
   if (!isKnown && identity.epoch > 0 && identity.epoch <= latest)
     return { refused: "replaced", epoch: latest };
   if (living !== undefined && !isEarlierSelf(living, applicant)) return { refused: "alive" };
   if (isKnown && known.status === GIVEN_UP) return { refused: "given-up" };
   if (isKnown && known.subnet !== undefined) {
     const { epoch, subnet } = known;
-    if (applicant.subnet === undefined || isSame(applicant.subnet, subnet))
-      return { epoch, subnet, held: true };
+    if (applicant.subnet === undefined || isSame(applicant.subnet, subnet)) {
+      // The block's own key may have been lost, and taken by another node since.
+      const [block] = rivalsOf(view.blocks, [subnet]).filter((other) => other.node !== node);
+      return block === undefined ? { epoch, subnet, held: true } : { refused: "overlap", block };
+    }
   }
-  const epoch = isKnown ? latest : Math.max(latest + 1, identity.epoch);
+  const epoch = isKnown ? latest : Math.max(latest + 1, identity.epoch, identity.formerEpoch ?? 0);
   // What an earlier machine of its name had was free before a later one could get it: the store has forgotten that.
   const isAhead = identity.epoch > latest;
   const isOwn = (block: Block): boolean =>
@@ -115,6 +124,10 @@ export function admit(applicant: Applicant, view: ClusterView): Admission {
   );
   return block === undefined ? { epoch, subnet, held: false } : { refused: "overlap", block };
 }
+
+/** The blocks that overlap those that a node holds. A single address that has moved away is no overlap. */
+export const rivalsOf = (blocks: readonly Block[], held: readonly Prefix[]): readonly Block[] =>
+  blocks.filter(({ prefix }) => !isSingle(prefix) && held.some((own) => overlaps(own, prefix)));
 
 /** The session of a process of this machine and boot that ended without a word. */
 const isEarlierSelf = (living: LivingNode, { identity, bootId }: Applicant): boolean =>

@@ -1,5 +1,7 @@
 // Whether an address may go to another node, and what is next on its way there. Pure: what is known goes in, one answer comes out.
 
+import { capabilitiesOf } from "#core/platforms.ts";
+
 /**
  * The node that has it lets go of it; it leaves that machine in the cloud and comes to the other; the other node is asked to take it;
  * it is that node's, which takes it up. So nobody serves an address that may still be sent elsewhere.
@@ -54,15 +56,12 @@ export type MoveRefusal =
   /** It is on its way to another node, which lives. */
   | "under-way";
 
-/** The one platform that routes single addresses to machines. */
-export const MOVING_PLATFORM = "gke";
-
 export function planMove({ from, to, underWay }: MoveView): MovePlan {
   if (to === undefined) return { refused: "unknown" };
   if (underWay !== undefined && isSame(underWay.to, to))
     return to.isAlive ? { plan: "go-on" } : { refused: "target-silent" };
   if (underWay === undefined && from === undefined) return { refused: "nobody" };
-  if ([from, to].some((one) => one !== undefined && one.platform !== MOVING_PLATFORM))
+  if ([from, to].some((one) => one !== undefined && !capabilitiesOf(one.platform).movesAddresses))
     return { refused: "unsupported" };
   if (!to.isAlive) return { refused: "target-silent" };
   if (underWay !== undefined) {

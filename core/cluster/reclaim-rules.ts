@@ -34,9 +34,12 @@ export interface ReclaimRules {
 
 export const USUAL_RULES: ReclaimRules = { reclaim: "manual", thresholds: USUAL_THRESHOLDS };
 
-/** For how many seconds a node may be cut off before it gives nothing new away; 0: for ever. */
-export const fenceOf = ({ reclaim, thresholds }: ReclaimRules): number =>
-  reclaim === "automatic" ? thresholds.fence : 0;
+/**
+ * For how many seconds a node may be cut off before it stops allocating; 0: for ever. Without a cloud that can be asked about its
+ * machine, a node is never reclaimed automatically and has no reason to stop.
+ */
+export const fenceOf = ({ reclaim, thresholds }: ReclaimRules, hasProof: boolean): number =>
+  reclaim === "automatic" && hasProof ? thresholds.fence : 0;
 
 /** Clocks of two machines drift apart by less than this part of what they measure. */
 const DRIFT = 0.01;

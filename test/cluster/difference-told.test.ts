@@ -62,7 +62,7 @@ async function memberOf(cluster: SmallCluster) {
     telemetry,
   } as const;
   const stop = new AbortController();
-  const running = (await joinCluster(host, cluster.address)).run(stop.signal);
+  const running = (await joinCluster({ ...host, served: host }, cluster.address)).run(stop.signal);
   undo.defer(() => running);
   undo.defer(() => stop.abort());
   const held = undo.move();

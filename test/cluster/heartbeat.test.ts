@@ -3,12 +3,13 @@
 import { expect, test } from "vitest";
 import { HOUR, MINUTE, SECOND } from "#core/time.ts";
 import { heartbeat } from "#broker/cluster/heartbeat.ts";
+import { readOwnKeys } from "#broker/cluster/own-keys.ts";
 import { readNode } from "#cluster/records.ts";
 import { register } from "#cluster/registration.ts";
 import { testCluster } from "#test/kit/central-store.ts";
 import { openFence } from "#test/kit/open-fence.ts";
 
-test("it writes at once, five seconds after that when something changed, else after a minute", async () => {
+test("it writes at once, five seconds after that when something changed, and never while idle", async () => {
   await using cluster = await testCluster();
   const { store, keys } = cluster;
   const identity = { instance: "a", epoch: 0 };
@@ -24,7 +25,15 @@ test("it writes at once, five seconds after that when something changed, else af
     lagTold: () => void (longestLag = 0),
   };
   const options = { node: "one", about: () => said, mirror, selfFence: openFence, now: () => now };
-  const beat = heartbeat(cluster, member, options);
+  const write = heartbeat(cluster, member, options);
+  const beat = async () => {
+    const { entry, record, config } = await readOwnKeys(cluster, {
+      ...member,
+      node: "one",
+      further: [],
+    });
+    return write({ entry: entry!, record: record!, rules: config, clones: [] });
+  };
   const told = async () => {
     const [entry] = await store.get([keys.nodes("one")]);
     const read = readNode(entry?.value ?? "");
@@ -32,11 +41,11 @@ test("it writes at once, five seconds after that when something changed, else af
     return { used: read.value.used, lag: read.value.lag, revision: entry?.revision };
   };
 
-  expect(await beat()).toBe(MINUTE);
+  expect(await beat()).toBeUndefined();
   const first = await told();
   expect(first.used).toBe(1);
   now += 2 * SECOND;
-  expect(await beat()).toBe(58 * SECOND);
+  expect(await beat()).toBeUndefined();
   said.used = 2;
   longestLag = 9 * SECOND;
   expect(await beat()).toBe(3 * SECOND);
@@ -46,8 +55,12 @@ test("it writes at once, five seconds after that when something changed, else af
   const second = await told();
   expect([first.lag, second.used, second.lag]).toEqual([0, 2, 9]);
   now += MINUTE;
-  expect(await beat()).toBe(MINUTE);
+  expect(await beat()).toBeUndefined();
   const third = await told();
   expect(third.revision).not.toBe(second.revision);
   expect(third.lag).toBe(0);
+
+  now += 24 * HOUR;
+  await beat();
+  expect(await told()).toEqual(third);
 });

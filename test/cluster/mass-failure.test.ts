@@ -44,8 +44,10 @@ test("it goes on by itself when the nodes are back", async () => {
   await using world = await massFailure();
   await using reclaimer = world.reclaimer("one");
   await suspended(world);
-  // Another machine under each name lives: the silence was that of the way to them.
-  for (let number = 1; number < DEAD; number++) await joinAs(world, { node: `dead-${number}` });
+  // They were only cut off.
+  for (const { name, record } of (await readReclaim(world)).nodes.values())
+    if (name.startsWith("dead") && name !== `dead-${DEAD}`)
+      await joinAs(world, { node: name, identity: record });
   await waitFor(() => reclaimer.told.some(({ event }) => event === "reclaim.resumed"), {
     what: "the end of the brake",
   });

@@ -131,7 +131,11 @@ test("a node that was forgotten leaves nothing of a takeover that was cut off", 
   await forgetNode(cluster, await planForgetting(cluster, "old"));
   expect(await cluster.store.get([key])).toEqual([undefined]);
   // Nor does it end the reclaimer that was about to free it.
-  expect(await new Transitions(cluster, []).free("old", known)).toBe(false);
+  const unasked = () => expect.unreachable("a call to the cloud");
+  const cloud = { look: unasked, take: unasked, give: unasked };
+  expect(await new Transitions(cluster, []).free("old", known, cloud, AbortSignal.abort())).toBe(
+    false,
+  );
 });
 
 test("a machine may run on only if its node was emptied, and has said so since it was last asked", async () => {

@@ -2,11 +2,12 @@
 
 import { ip } from "#core/address/address.ts";
 import { parsePrefix } from "#core/address/prefix.ts";
+import type { Pool } from "#core/address/range.ts";
 import type { ContainerLease } from "#core/ledger/lease.ts";
 import { Ledger } from "#core/ledger/ledger.ts";
 import { putLease } from "#core/ledger/record.ts";
 import { LeaseMirror } from "#broker/cluster/lease-mirror.ts";
-import { createMembership } from "#broker/cluster/membership.ts";
+import { type MembershipOptions, createMembership } from "#broker/cluster/membership.ts";
 import type { SelfFence } from "#broker/cluster/self-fence.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import type { NodeRecord } from "#cluster/records.ts";
@@ -34,6 +35,9 @@ export interface MemberOptions {
   /** One that never closes when absent. */
   readonly selfFence?: SelfFence;
   readonly about?: Partial<NodeRecord>;
+  /** The whole block when absent. */
+  readonly pool?: Pool;
+  readonly more?: Partial<MembershipOptions>;
 }
 
 /** A node that keeps its identity in `memberFile`. */
@@ -48,7 +52,13 @@ export function startMember(
   const subnet = parsePrefix(block);
   if (subnet === undefined) throw new Error("no subnet");
   const told = { ahead: () => 0, differed: () => undefined };
-  const mirror = new LeaseMirror({ ledger, node, pool: wholeOf(subnet), now, ...told });
+  const mirror = new LeaseMirror({
+    ledger,
+    node,
+    pool: options.pool ?? wholeOf(subnet),
+    now,
+    ...told,
+  });
   const joined: Member[] = [];
   const troubles: string[] = [];
   const membership = createMembership({
@@ -71,6 +81,7 @@ export function startMember(
       joined.push(member);
     },
     trouble: (error) => void troubles.push(error?.message ?? "none"),
+    ...options.more,
   });
   const stop = new AbortController();
   const running = membership.run(stop.signal);

@@ -7,6 +7,7 @@ export const openFence: SelfFence = {
   joined: () => undefined,
   givenUp: () => undefined,
   lost: async () => false,
+  conflict: async () => undefined,
   drain: async () => undefined,
   promise: async () => undefined,
   settled: async () => undefined,

@@ -113,7 +113,7 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
     troubles: ["cut in both directions", "member of the store killed"],
     edits: [
       // Whoever registers again compares everything, which makes up for it.
-      edit("broker/cluster/membership.ts", "options.mirror.restart();", ""),
+      edit("broker/cluster/member-loops.ts", "options.mirror.restart();", ""),
       edit(
         "broker/cluster/lease-mirror.ts",
         "for (const ip of ips) this.#changed.add(ip);\n        this.restart();",

@@ -1,0 +1,100 @@
+// Whether this machine is the one that its state folder was made on. Checked once, before the broker serves.
+
+import { dirname } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { BrokerError } from "#core/errors.ts";
+import { type Millis, SECOND } from "#core/time.ts";
+import type { CentralStore } from "#cluster/central-store.ts";
+import { cloneProof, keepMachine, machineFileBeside, readMachine } from "#state/machine-file.ts";
+import { readMember } from "#state/member-file.ts";
+import { type Holdings, type OwnKeys, readOwnKeys } from "./own-keys.ts";
+import type { SelfFence } from "./self-fence.ts";
+
+/** How long a start waits for the store: after a restart of the broker, and after a boot, when the machine may be a clone. */
+const [AFTER_RESTART, AFTER_BOOT] = [SECOND, 3 * SECOND];
+
+export interface CloneCheckOptions extends Holdings {
+  readonly bootId: string;
+  readonly memberFile: string;
+  readonly open: () => Promise<CentralStore>;
+  readonly selfFence: Pick<SelfFence, "conflict" | "drain">;
+  readonly uuid: string;
+  /** The instance ID in pool.json, and how to ask the cloud for this machine's; undefined outside a cloud. */
+  readonly cloud:
+    | { readonly instance: string; readonly ask: () => Promise<string | undefined> }
+    | undefined;
+}
+
+/** `original`: the cloud confirms the machine, so a session of another boot is no reason to stop. */
+export type MachineVerdict = "original" | "unknown" | { readonly clone: string };
+
+/** Stops allocation at once where the machine may be a clone, or was drained while its broker was down. */
+export async function checkMachine(options: CloneCheckOptions): Promise<MachineVerdict> {
+  const { node, bootId, memberFile, selfFence, uuid, cloud } = options;
+  const { instance = "" } = (await readMember(memberFile)) ?? {};
+  const kept = await readMachine(memberFile, instance);
+  const isNewBoot = kept?.bootId !== bootId;
+  const [own, actual] = await Promise.all([
+    glance(options, isNewBoot ? AFTER_BOOT : AFTER_RESTART),
+    isNewBoot ? cloud?.ask() : undefined,
+  ]);
+  const isOriginal = actual !== undefined && actual === cloud?.instance;
+  const proof =
+    actual === undefined
+      ? cloneProof(kept, uuid)
+      : `its instance ID is ${actual}, not ${cloud?.instance}`;
+  if (!isOriginal && proof !== undefined) {
+    await keepCloneProof(options, proof);
+    await selfFence.conflict(cloneError(options, proof).message);
+    return { clone: proof };
+  }
+  if (own?.record?.instance === instance) await selfFence.drain(own.record.drain);
+  if (isOriginal) {
+    // The cloud's word outranks the DMI UUID.
+    if (kept !== undefined) await keepMachine(memberFile, { instance, uuid, bootId: kept.bootId });
+    return "original";
+  }
+  if (own?.session?.instance === instance && own.session.bootId !== bootId)
+    await selfFence.conflict(twinError({ node, memberFile }).message);
+  return "unknown";
+}
+
+/** Undefined where the store does not answer in time. The control loop reports that. */
+async function glance(options: CloneCheckOptions, limit: Millis): Promise<OwnKeys | undefined> {
+  const answered = new AbortController();
+  try {
+    const central = await options.open();
+    await using _store = central.store;
+    const late = pause(limit, answered.signal).then(() => undefined);
+    return await Promise.race([readOwnKeys(central, options), late]);
+  } catch {
+    return undefined;
+  } finally {
+    answered.abort();
+  }
+}
+
+type Named = Pick<CloneCheckOptions, "node" | "memberFile">;
+
+/** The machine stays a clone when the original is switched off. */
+export async function keepCloneProof({ memberFile }: Named, clone: string): Promise<void> {
+  const { instance = "" } = (await readMember(memberFile)) ?? {};
+  await keepMachine(memberFile, { instance, uuid: "", bootId: "", clone });
+}
+
+const joinAsNew = (memberFile: string): string =>
+  `to join as a new node, stop the broker, empty ${dirname(memberFile)}, and run cocoon-net init or adopt with a new --node-name`;
+
+export const cloneError = ({ node, memberFile }: Named, proof: string): BrokerError =>
+  new BrokerError("not-confirmed", `this machine is a clone of node ${node}: ${proof}`, {
+    hint: `${joinAsNew(memberFile)}. If the node itself moved to this hardware, delete ${machineFileBeside(memberFile)} and restart the broker`,
+  });
+
+export const twinError = ({ node, memberFile }: Named): BrokerError =>
+  new BrokerError(
+    "not-confirmed",
+    `node ${node} has a live session from another machine or an earlier boot`,
+    {
+      hint: `after a power loss, wait: that session ends within a minute. On a clone: ${joinAsNew(memberFile)}`,
+    },
+  );

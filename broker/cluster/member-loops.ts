@@ -1,0 +1,163 @@
+// What a node runs on one connection to the store. The loops wake on changes, and a slow copy or cloud never delays the control loop.
+
+import { toBrokerError } from "#core/errors.ts";
+import { MINUTE, type Millis, SECOND } from "#core/time.ts";
+import { type Keeper, createKeeper } from "#broker/keeper.ts";
+import type { Task } from "#broker/task.ts";
+import type { CentralStore } from "#cluster/central-store.ts";
+import { addressTexts } from "#cluster/read-addresses.ts";
+import type { Member } from "#cluster/registration.ts";
+import type { StoreUsage } from "#cluster/store-usage.ts";
+import { followChanges } from "./follow-changes.ts";
+import type { Follower } from "./follow-guests.ts";
+import { MemberReconciler, type ReconcilerOptions } from "./member-reconciler.ts";
+import type { Moves } from "./moves.ts";
+
+/** Lease changes within this time share a write. */
+const SETTLE: Millis = SECOND;
+/** Changes of the node's own keys within this time share a pass. */
+const SETTLE_KEYS: Millis = 100;
+/** Between two reads when nothing has changed, on average. A field that is deleted in Redis by hand causes no event. */
+const AUDIT: Millis = 5 * MINUTE;
+
+export interface LoopOptions extends ReconcilerOptions {
+  readonly moves: Pick<Moves, "look">;
+  /** Absent: no address follows its guest by itself. */
+  readonly follower?: Pick<Follower, "look"> | undefined;
+  /** From 0 to 1. */
+  readonly random: () => number;
+  /** Receives how full the store is. */
+  readonly usage?: (usage: StoreUsage | undefined) => void;
+}
+
+export interface Loops {
+  readonly tasks: readonly Task[];
+  readonly reconcileSoon: () => void;
+  readonly copySoon: () => void;
+}
+
+export function createLoops(
+  central: CentralStore,
+  reconciler: MemberReconciler,
+  options: LoopOptions,
+): Loops {
+  const { keys } = central;
+  const audit = (): Millis => AUDIT * (0.5 + options.random());
+  // Without a subscription of its own, a backend is polled all the time anyway.
+  const rest = (): Millis => (central.subscribe === undefined ? MINUTE / 4 : audit());
+  const [pass, moves] = [createSchedule(rest), createSchedule(rest)];
+  const localState = (): string => JSON.stringify([options.about(), reconciler.watched(keys)]);
+  /** The local state when the last pass began. */
+  let reconciled = "";
+  /** The registration for which the store's records were read; undefined where some may be lost. */
+  let copied: Member | undefined;
+
+  const reconcileSoon = (): void => {
+    pass.request();
+    control.touch();
+  };
+  const recopy = (): void => {
+    copied = undefined;
+    moves.request();
+    copy.touch();
+  };
+
+  const control: Keeper = createKeeper({
+    name: "membership",
+    settle: SETTLE_KEYS,
+    async look() {
+      const before = reconciler.joined;
+      // Keeps the time of the last renewal on disk. The promise itself stays as it is.
+      if (before !== undefined) await options.selfFence.promise(0);
+      const due = await pass.runIfDue(() => {
+        reconciled = localState();
+        return reconciler.reconcile(central);
+      });
+      if (reconciler.joined !== before) recopy();
+      changes.refresh();
+      return due;
+    },
+  });
+
+  const copy: Keeper = createKeeper({
+    name: "store copy",
+    settle: SETTLE,
+    async look(signal) {
+      if (reconciler.joined === undefined) return undefined;
+      const { member, ended } = reconciler.joined;
+      if (copied !== member) {
+        options.mirror.restart();
+        copied = member;
+      }
+      options.follower?.look(central, AbortSignal.any([signal, ended]));
+      if (reconciled !== localState()) reconcileSoon();
+      try {
+        await options.mirror.flush(central, member);
+        return await moves.runIfDue(() => options.moves.look(central, member));
+      } catch (thrown) {
+        if (toBrokerError(thrown).code !== "stale-call") throw thrown;
+        moves.request();
+        reconcileSoon();
+        return SETTLE;
+      }
+    },
+  });
+
+  const changes = followChanges(central, {
+    interest() {
+      const { node, subnet, further } = reconciler.holdings();
+      const texts = new Set([subnet, ...further].flatMap(addressTexts));
+      return {
+        keys: reconciler.watched(keys),
+        prefixes: [keys.moves(), keys.disputes(node)],
+        deletedUnder: [...texts].map((text) => keys.pool() + text),
+      };
+    },
+    changed(key) {
+      if (key.startsWith(keys.moves())) {
+        moves.request();
+        return copy.touch();
+      }
+      if (!key.startsWith(keys.pool())) return reconcileSoon();
+      const ip = keys.addressIn(key);
+      if (ip !== undefined && options.mirror.expects(ip)) recopy();
+    },
+    missed() {
+      reconcileSoon();
+      recopy();
+    },
+  });
+
+  const usage = createKeeper({
+    name: "store usage",
+    async look() {
+      // A store that does not answer is reported by the control loop.
+      await central.usage?.().then(options.usage, () => undefined);
+      return audit();
+    },
+  });
+  return { reconcileSoon, copySoon: () => copy.touch(), tasks: [control, copy, changes, usage] };
+}
+
+/** Work that reads the store, inside a loop that also wakes for local reasons. */
+interface Schedule {
+  request(): void;
+  /** `work` returns when it is due again, if it is. Resolves with the time until the loop's next look. */
+  runIfDue(work: () => Promise<Millis | undefined>): Promise<Millis>;
+}
+
+function createSchedule(rest: () => Millis): Schedule {
+  let dueAt = 0;
+  return {
+    request: () => void (dueAt = 0),
+    async runIfDue(work) {
+      if (performance.now() >= dueAt) {
+        dueAt = Infinity;
+        const wait = (await work()) ?? rest();
+        // A request may have come meanwhile.
+        dueAt = Math.min(dueAt, performance.now() + wait);
+      }
+      return Math.max(0, Math.min(MINUTE, dueAt - performance.now()));
+    },
+  };
+}

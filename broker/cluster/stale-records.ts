@@ -1,0 +1,37 @@
+// Removes the store's records of addresses that are no longer in this node's pool, as after a restore from a backup.
+
+import { randomUUID } from "node:crypto";
+import type { Ip } from "#core/address/address.ts";
+import { containsIp } from "#core/address/prefix.ts";
+import { BrokerError } from "#core/errors.ts";
+import type { CentralStore } from "#cluster/central-store.ts";
+import { readAddress } from "#cluster/records.ts";
+import type { Member } from "#cluster/registration.ts";
+import { MAX_OPERATIONS } from "#cluster/store.ts";
+
+/** `ips` lie outside the pool. The record of an address that lives on another node stays. */
+export async function removeStaleRecords(
+  { store, keys }: CentralStore,
+  { node, fence, subnet }: Member & { readonly node: string },
+  ips: readonly Ip[],
+): Promise<void> {
+  const most = MAX_OPERATIONS - 1;
+  for (let first = 0; first < ips.length; first += most) {
+    const some = ips.slice(first, first + most);
+    const found = await store.get([...some.map(keys.pool), ...some.map(keys.single)]);
+    const stale = some.flatMap((ip, index) => {
+      const read = readAddress(found[index]?.value ?? "");
+      const isOwn = "value" in read && read.value.node === node;
+      const isHome = containsIp(subnet, ip) && found[some.length + index] === undefined;
+      return isOwn || isHome ? (found[index] ?? []) : [];
+    });
+    if (stale.length === 0) continue;
+    const { made } = await store.transaction({
+      id: randomUUID(),
+      conditions: [fence, ...stale.map(({ key, revision }) => ({ key, is: revision }))],
+      changes: stale.map(({ key }) => ({ key })),
+    });
+    if (!made)
+      throw new BrokerError("stale-call", `records of ${node} changed while they were removed`);
+  }
+}

@@ -1,0 +1,62 @@
+// Why a node cannot register, as an error for the operator.
+
+import { formatPrefix } from "#core/address/prefix.ts";
+import type { Applicant, Refusal } from "#core/cluster/membership.ts";
+import { BrokerError } from "#core/errors.ts";
+import { Keys } from "./keys.ts";
+
+/** What is left to a machine whose epoch is over. */
+export const SET_UP_ANEW =
+  "stop this machine's guests and containers, then run cocoon-net teardown, and init or adopt";
+
+export const noCluster = (keys: Keys): BrokerError =>
+  new BrokerError("no-pool", `there is no cluster at ${keys.shown(keys.root)}`, {
+    hint: "create one with cocoon-net cluster init, or correct the prefix in --store",
+  });
+
+export function admissionError(
+  refused: Refusal,
+  { node, subnet }: Pick<Applicant, "node" | "subnet">,
+): BrokerError {
+  switch (refused.refused) {
+    case "alive":
+      return new BrokerError(
+        "not-confirmed",
+        `another machine is registered as node ${node}, and its session is alive`,
+        {
+          hint: "after a power loss, wait: the old session ends within a minute. A new machine needs its own --node-name",
+        },
+      );
+    case "given-up":
+      return new BrokerError(
+        "node-given-up",
+        `the cluster has given node ${node} up and is taking its subnet back`,
+        {
+          hint: "wait: reclaim is cancelled if nothing was detached yet. Otherwise set the node up again (docs/node-failure.md)",
+        },
+      );
+    case "replaced":
+      return new BrokerError(
+        "node-replaced",
+        `node ${node} was forgotten or replaced by another machine (epoch ${refused.epoch})`,
+        { hint: SET_UP_ANEW },
+      );
+    case "overlap": {
+      const { block } = refused;
+      const own = subnet === undefined ? "the subnet" : formatPrefix(subnet);
+      return new BrokerError(
+        "address-unavailable",
+        `${own} overlaps ${formatPrefix(block.prefix)} of node ${block.node} (epoch ${block.epoch})`,
+        {
+          hint: `choose another subnet, or leave it out to be given one. If that machine is gone: cocoon-net node forget ${block.node}@${block.epoch}`,
+        },
+      );
+    }
+    case "full":
+      return new BrokerError("pool-exhausted", "no block of the cluster's ranges is free", {
+        hint: "add a range with cocoon-net cluster edit; cocoon-net nodes lists the blocks in use",
+      });
+    default:
+      return refused satisfies never;
+  }
+}

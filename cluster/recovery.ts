@@ -1,0 +1,45 @@
+// The first seconds of a cluster. Its store may have been emptied under running nodes, which must restore their blocks first.
+
+import { setTimeout as delay } from "node:timers/promises";
+import { BrokerError } from "#core/errors.ts";
+import { type Millis, SECOND } from "#core/time.ts";
+import type { CentralStore } from "./central-store.ts";
+import { Keys } from "./keys.ts";
+import type { KeyChange, Store } from "./store.ts";
+
+/** A running node notices the new cluster within a second on etcd, and within four on Redis, whose sessions last half as long again. */
+const RECOVERY_SECONDS = 5;
+const LOOK_EVERY: Millis = 200;
+const MAX_LOOKS = 300;
+
+/**
+ * Part of the transaction that creates a cluster. The key expires by the store's own clock once the client is closed. An embedded
+ * store has one process at a time, so no node can be running on it.
+ */
+export async function beginRecovery({
+  store,
+  keys,
+  servers,
+}: CentralStore): Promise<readonly KeyChange[]> {
+  if (servers.length === 0) return [];
+  const session = await store.session(RECOVERY_SECONDS);
+  // A client that stays open would renew it for ever.
+  setTimeout(() => void session.close().catch(() => undefined), RECOVERY_SECONDS * SECOND).unref();
+  return [{ key: keys.recovery, value: "{}", session }];
+}
+
+/** Resolves when free blocks may be handed out. */
+export async function awaitRecovery(store: Store, keys: Keys): Promise<void> {
+  for (let looks = 0; looks < MAX_LOOKS; looks++) {
+    const [entry] = await store.get([keys.recovery]);
+    if (entry === undefined) return;
+    await delay(LOOK_EVERY);
+  }
+  throw new BrokerError(
+    "not-ready",
+    "the new cluster still waits for running nodes to restore their blocks",
+    {
+      hint: `try again; if cocoon-net cluster init has ended, delete ${keys.shown(keys.recovery)}`,
+    },
+  );
+}

@@ -1,0 +1,250 @@
+// The membership control loop on etcd and Redis: clones, deleted keys, overlaps, drain, and an idle cluster.
+
+import { randomUUID } from "node:crypto";
+import { afterAll, describe, test } from "vitest";
+import { FORGOTTEN, readNodes } from "#cluster/read-nodes.ts";
+import { createReclaimer } from "#cluster/reclaim/reclaimer.ts";
+import { systemClock } from "#service/system-clock.ts";
+import { keepMachine, readMachineUuid } from "#state/machine-file.ts";
+import { readIdentity, readMember, readPromises } from "#state/member-file.ts";
+import { CONFIG } from "#test/kit/central-store.ts";
+import { startEtcd } from "#test/kit/etcd-server.ts";
+import { joinAs } from "#test/kit/join-as.ts";
+import { startRedis } from "#test/kit/redis-server.ts";
+import { wholeOf } from "#test/kit/whole-pool.ts";
+import { memberSite, prefix } from "./member-site.ts";
+
+const [BLOCK, FURTHER, OTHER] = ["10.1.7.0/24", "10.1.9.0/24", "10.1.8.0/24"];
+const [etcd, redis] = await Promise.all([startEtcd(), startRedis()]);
+afterAll(() => Promise.all([etcd[Symbol.asyncDispose](), redis[Symbol.asyncDispose]()]));
+
+describe.concurrent.each([
+  ["etcd", `etcd://${etcd.members[0].address}/`],
+  ["Redis", `redis://127.0.0.1:${redis.port}?prefix=`],
+])("%s", (_, server) => {
+  const begin = (config?: object) => memberSite(server + randomUUID(), config);
+
+  test("in a cluster that is created again, a running node restores its blocks before a new node gets one", async ({
+    expect,
+  }) => {
+    await using site = await begin();
+    const node = await site.start("one", BLOCK, { further: [FURTHER] });
+    await expect.poll(() => site.names("cidrs")).toHaveLength(2);
+    await site.remove("");
+    await expect.poll(() => node.troubles.at(-1)).toContain("no cluster");
+    expect(await site.run(`cluster init --parent ${BLOCK},${FURTHER}`)).toMatchObject({ code: 0 });
+    await expect(site.join("new")).rejects.toMatchObject({ code: "pool-exhausted" });
+    expect(node.closed()).toBeUndefined();
+  });
+
+  test("each deleted key is restored, in the same epoch", async ({ expect }) => {
+    await using site = await begin();
+    await site.put(site.keys.nodes("one"), { instance: "", epoch: 2, status: FORGOTTEN });
+    const node = await site.start("one", BLOCK, { further: [FURTHER] });
+    node.lease("10.1.7.5");
+    await expect.poll(() => site.names()).toHaveLength(7);
+    const all = await site.names();
+    for (const name of all.filter((one) => one !== "config")) {
+      await site.remove(name);
+      await expect.poll(() => site.names()).toEqual(all);
+    }
+    await site.remove("config", "nodes");
+    await site.put(site.keys.config, { ...CONFIG, id: "again" });
+    await expect
+      .poll(async () => (await readNodes(site.central)).nodes)
+      .toMatchObject([{ epoch: 3, status: "Ready" }]);
+  });
+
+  test("a stopped node keeps its subnet when the block's key is deleted", async ({ expect }) => {
+    await using site = await begin({ ...CONFIG, parentCIDRs: [BLOCK] });
+    await (await site.join("off")).session.close();
+    await site.remove("cidrs");
+    await expect(site.join("new")).rejects.toMatchObject({ code: "pool-exhausted" });
+  });
+
+  test.for([
+    ["its subnet", BLOCK, ["cidrs", "subnets", "nodes"]],
+    ["its subnet, with its record intact", BLOCK, ["cidrs"]],
+    ["a part of a further block", "10.1.9.0/25", ["cidrs"]],
+  ] as const)(
+    "when another node got %s, both stop until one leaves",
+    async ([, taken, lost], { expect }) => {
+      await using site = await begin();
+      const before = await site.start("one", BLOCK, { further: [FURTHER] });
+      await before.member(1);
+      await before.stop();
+      await site.remove(...lost);
+      const two = await site.start("two", taken);
+      await two.member(1);
+      const one = await site.start("one", BLOCK, { further: [FURTHER] });
+      await expect
+        .poll(() => [one.alert(), two.alert()])
+        .toEqual([
+          expect.stringContaining("machine, two"),
+          expect.stringContaining("machine, one"),
+        ]);
+      expect([one.closed(), two.closed()]).not.toContain(undefined);
+
+      await one.stop();
+      await expect.poll(() => [two.closed(), two.alert()]).toEqual([undefined, undefined]);
+      await two.stop();
+      const again = await site.start("one", BLOCK, { further: [FURTHER] });
+      await expect.poll(() => site.names("guards/disputes")).toHaveLength(1);
+      expect(again.closed()).toContain("overlaps");
+      await site.run("node forget two --confirm-powered-off");
+      await expect.poll(() => again.closed()).toBeUndefined();
+      await expect.poll(() => site.names("guards/disputes")).toEqual([]);
+    },
+  );
+
+  test.for(["another boot", "boot"])(
+    "a clone in %s stops for good, and the original goes on",
+    async (bootId, { expect }) => {
+      await using site = await begin();
+      const original = await site.start("one", BLOCK);
+      await original.member(1);
+      await site.copyDisk("one", "copy");
+      const clone = await site.start("one", BLOCK, { disk: "copy", bootId });
+      await expect.poll(() => clone.alert()).toMatch(/is a clone of node one.*join as a new node/s);
+      original.lease("10.1.7.5");
+      await expect.poll(() => site.names("pool")).toHaveLength(1);
+      expect(original.closed()).toBeUndefined();
+
+      await Promise.all([original.stop(), clone.stop()]);
+      expect((await site.start("one", BLOCK, { disk: "copy", bootId })).closed()).toContain(
+        "is a clone",
+      );
+      expect(await (await site.start("one", BLOCK, { bootId: "next" })).member(1)).toMatchObject({
+        epoch: 1,
+      });
+    },
+  );
+
+  test("another DMI UUID shows a clone while the original is off, unless the cloud confirms the instance", async ({
+    expect,
+  }) => {
+    await using site = await begin();
+    const original = await site.start("one", BLOCK);
+    await original.member(1);
+    await original.stop();
+    const { instance } = (await readMember(site.fileOf("one")))!;
+    await keepMachine(site.fileOf("one"), { instance, uuid: "aa", bootId: "boot" });
+    await site.copyDisk("one", "copy");
+    const clone = await site.start("one", BLOCK, { disk: "copy", bootId: "next", uuid: "bb" });
+    expect(clone.closed()).toContain("DMI UUID is bb, not aa");
+    expect((await readIdentity(site.fileOf("copy"), CONFIG.id, "one")).instance).not.toBe(instance);
+
+    const cloud = { instance: "7", ask: async () => "7" };
+    const moved = await site.start("one", BLOCK, {
+      bootId: "next",
+      uuid: (await readMachineUuid()) || "bb",
+      cloud,
+    });
+    expect(await moved.member(1)).toMatchObject({ epoch: 1 });
+  });
+
+  test.for([false, true])(
+    "after a power loss the node goes on (confirmed by its cloud: %s)",
+    async (isConfirmed, { expect }) => {
+      await using site = await begin();
+      const before = await site.start("one", BLOCK);
+      await before.member(1);
+      await before.stop();
+      const { session } = await joinAs(site.central, {
+        node: "one",
+        identity: (await readMember(site.fileOf("one")))!,
+      });
+      const cloud = isConfirmed ? { instance: "7", ask: async () => "7" } : undefined;
+      const node = await site.start("one", BLOCK, { bootId: "next", cloud });
+      await expect.poll(() => node.troubles[0]).toContain("session is alive");
+      await expect.poll(() => node.closed() === undefined).toBe(isConfirmed);
+      await session.close();
+      expect(await node.member(1)).toMatchObject({ epoch: 1 });
+      await expect.poll(() => node.closed()).toBeUndefined();
+    },
+  );
+
+  test("a forgotten node restores nothing, even when its record and the settings were deleted", async ({
+    expect,
+  }) => {
+    await using site = await begin();
+    const before = await site.start("one", BLOCK);
+    await before.member(1);
+    await before.stop();
+    await site.run("node forget one --confirm-powered-off");
+    await site.remove("nodes");
+    await site.put(site.keys.config, { ...CONFIG, id: "again" });
+    const node = await site.start("one", BLOCK);
+    await expect.poll(() => node.closed()).toContain("forgotten");
+    expect(await site.names("cidrs")).toEqual([]);
+    expect(await site.join("one")).toMatchObject({ epoch: 2 });
+  });
+
+  test("drain reaches an idle node, and outlives a restart and the loss of the record", async ({
+    expect,
+  }) => {
+    await using site = await begin();
+    const before = await site.start("one", BLOCK);
+    await before.member(1);
+    expect(await site.run("node drain one")).toMatchObject({ code: 0 });
+    expect(before.closed()).toContain("drained");
+    await before.stop();
+    await site.remove("nodes");
+    const node = await site.start("one", BLOCK);
+    expect(node.closed()).toContain("drained");
+    await node.member(1);
+    expect((await readNodes(site.central)).nodes).toMatchObject([{ status: "Draining" }]);
+    await site.run("node drain one --undo");
+    await expect.poll(() => node.closed()).toBeUndefined();
+  });
+
+  test("with automatic reclaim, only a node in a cloud promises to stop", async ({ expect }) => {
+    await using site = await begin({ ...CONFIG, reclaim: "automatic" });
+    await site.start("cloud", BLOCK, { member: { about: { machine: { platform: "gke" } } } });
+    await site.start("local", OTHER);
+    const fences = async () =>
+      (await readNodes(site.central)).nodes.map(({ record }) => record?.lastSeen && record.fence);
+    await expect.poll(fences).toEqual([600, 0]);
+    expect((await readPromises(site.fileOf("local"))).fence).toBeUndefined();
+  });
+
+  test("records outside the pool are removed, but not those of an address that moved away", async ({
+    expect,
+  }) => {
+    await using site = await begin();
+    await site.lease("10.1.7.200", "one");
+    await site.lease("10.1.7.201", "earlier");
+    await site.lease("10.1.7.202", "two");
+    await site.put(site.keys.block(prefix("10.1.7.202/32")), { node: "two", epoch: 1 });
+    await site.start("one", BLOCK, { member: { pool: wholeOf(prefix("10.1.7.0/25")) } });
+    await expect.poll(() => site.names("pool")).toEqual(["pool/10.1.7.202"]);
+  });
+
+  test("a reclaimer that waits for the leader's place writes nothing", async ({ expect }) => {
+    await using site = await begin({ ...CONFIG, thresholds: { session: 2 } });
+    await site.put(site.keys.leader, {});
+    const stop = new AbortController();
+    const calls: string[] = [];
+    const unasked = () => expect.unreachable("a call to the cloud");
+    await createReclaimer({
+      async open() {
+        const { store, ...central } = await site.open();
+        const note = (call: string) => void (calls.push(call) === 3 && stop.abort());
+        return {
+          ...central,
+          store: {
+            ...store,
+            get: (keys) => note("get") ?? store.get(keys),
+            transaction: (one) => note("write") ?? store.transaction(one),
+          },
+        };
+      },
+      name: "second",
+      hands: { look: unasked, take: unasked, give: unasked },
+      clock: systemClock,
+      tell: () => undefined,
+      trouble: () => undefined,
+    }).run(stop.signal);
+    expect(calls).toEqual(["get", "get", "get"]);
+  });
+});
