@@ -71,6 +71,8 @@ export type Deed =
       /** It got what the one before had. */
       readonly isHeir: boolean;
     }
+  /** The rig itself edited the store in this revision, as a careless operator would. */
+  | { readonly kind: "edited"; readonly era: number; readonly revision: bigint }
   | { readonly kind: "nemesis"; readonly what: string }
   /** All was mended, and nothing is on its way: what the store has, and what the nodes have. */
   | {

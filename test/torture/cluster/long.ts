@@ -41,7 +41,8 @@ const { values } = parseArgs({
   },
 });
 
-const only = values.kinds.split(",").filter((kind) => kind !== "") as Trouble[];
+const named = values.kinds.split(",").filter((kind) => kind !== "");
+const only = named.filter((kind) => !isEveryday(kind)) as Trouble[];
 if (values.replay === "") await torture();
 else await replay(JSON.parse(readFileSync(values.replay, "utf8")) as Plan);
 
@@ -60,9 +61,13 @@ async function torture(): Promise<void> {
   const seed = values.seed === "" ? testSeed() : Number(values.seed);
   const begun = performance.now();
   const isOver = (): boolean => {
-    const counts = [...countsOf(readRounds(values.rounds)).values()];
+    const counts = countsOf(readRounds(values.rounds));
+    // An everyday event comes once a round.
     const isEnough =
-      sumOf(counts) >= Number(values.steps) && counts.every((one) => one >= Number(values.least));
+      sumOf(counts.values()) >= Number(values.steps) &&
+      [...counts].every(
+        ([kind, count]) => count >= Number(values.least) / (isEveryday(kind) ? 10 : 1),
+      );
     return isEnough || performance.now() - begun > Number(values.minutes) * 60_000;
   };
   for (let life = 0; !isOver(); life++) {
@@ -90,8 +95,13 @@ async function liveOnce(
   const operations: Step[] = [];
   for (let round = 0; round < ROUNDS && !isOver(); round++) {
     const own = episodeSeed(seed, life * ROUNDS + round);
-    const troubles = makePlan(own, Number(values.round), { gap: Number(values.gap), only });
-    const steps = [...troubles, ...resets(randomFrom(own))];
+    const count = named.length > 0 && only.length === 0 ? 0 : Number(values.round);
+    const troubles = makePlan(own, count, { gap: Number(values.gap), only });
+    const steps = [
+      ...troubles,
+      ...everydaySteps(randomFrom(own), named),
+      ...resets(randomFrom(own)),
+    ];
     operations.push(...steps);
     const found = await runNoted(world, steps);
     if (found.length === 0) continue;

@@ -15,7 +15,7 @@ const MOVED_CLOCK = new URL("../../kit/moved-clock.ts", import.meta.url).pathnam
 /** What the nodes run: as it was built, or with a bug in it. */
 const PROGRAM = process.env["TORTURE_PROGRAM"] ?? `${DIST}/cocoon-net.mjs`;
 
-/** How a node gets its addresses: as one block, block by block (docs/growth.md), or so that each can move (docs/moves.md). */
+/** How a node gets its addresses: as one block, block by block (docs/cluster.md), or so that each can move (docs/cluster.md). */
 export const SUPPLIES = {
   whole: ["--pool-size", "20"],
   growing: ["--pool-size", "auto"],
@@ -81,6 +81,16 @@ export class Machine implements AsyncDisposable {
     await this.setClock(0);
     await this.boot(0);
     await this.namespace.attempt(["ip", "link", "del", this.#node.bridge]);
+  }
+
+  /** Gets a snapshot of another machine's state folder. */
+  async copyDiskOf(original: Machine): Promise<void> {
+    original.signal("SIGSTOP");
+    try {
+      await cp(original.#node.paths.state, this.#node.paths.state, { recursive: true });
+    } finally {
+      original.signal("SIGCONT");
+    }
   }
 
   /** From its next start on it is so many seconds later there. */

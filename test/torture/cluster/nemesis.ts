@@ -36,7 +36,7 @@ export async function carryOut(step: Step, world: World): Promise<void> {
   const { kind, lasts, variant, member: number } = step;
   const node = world.nodes[step.node % world.nodes.length];
   const member = world.members.all[number % world.members.all.length];
-  if (node === undefined || member === undefined) return;
+  if (node === undefined || member === undefined || isEveryday(kind)) return;
   switch (kind) {
     case "cut in one direction":
     case "cut in both directions": {

@@ -22,7 +22,7 @@ import type { Node, World } from "./world.ts";
 const MOST_LOOKS = 400;
 const MAX_ENTRIES = 10_000;
 const LOOK_EVERY = 500;
-/** What a broker says of itself when its machine has to be set up anew (docs/reclaim.md). */
+/** What a broker says of itself when its machine has to be set up anew (docs/node-failure.md). */
 const LOST = /forgotten or replaced|is taking its subnet back/;
 /** What it says where its block is another machine's in the store. */
 const OWN_BLOCK = /overlaps \S+ of node (\S+) \(epoch (\d+)\)/;
@@ -102,7 +102,7 @@ const brokerOf = ({ broker, index }: Machine): BrokerProcess => {
   if (broker === undefined) throw new Error(`machine ${index} has no broker`);
   return broker;
 };
-const statusOf = async (machine: Machine): Promise<StatusAnswer> =>
+export const statusOf = async (machine: Machine): Promise<StatusAnswer> =>
   statusAnswer.parse((await brokerOf(machine).ask("GET", "/v1/status")).body);
 
 export const leasesOf = async (machine: Machine): Promise<readonly LeaseAnswer[]> =>

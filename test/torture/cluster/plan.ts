@@ -26,10 +26,24 @@ const WEIGHTS = {
   "address moves": 10,
 } as const;
 export type Trouble = keyof typeof WEIGHTS;
-export type Kind = Trouble | "store put back";
+/** What operators and clouds do to a cluster at peace, one at a time (everyday.ts). */
+const EVERYDAY = [
+  "disk cloned",
+  "keys deleted",
+  "node drained",
+  "instance recreated",
+  "forgotten during a move",
+  "record outside a pool",
+  "block given twice",
+] as const;
+export type Everyday = (typeof EVERYDAY)[number];
+export const isEveryday = (kind: string): kind is Everyday => EVERYDAY.some((one) => one === kind);
+
+export type Kind = Trouble | Everyday | "store put back";
 export const kinds: readonly Kind[] = [
   ...(Object.keys(WEIGHTS) as Trouble[]),
-  /** To a copy of an earlier time, or to nothing: all nodes at peace before, and nobody new before they are back (docs/store.md). */
+  ...EVERYDAY,
+  /** To a copy of an earlier time, or to nothing: all nodes at peace before, and nobody new before they are back (docs/cluster.md). */
   "store put back",
 ];
 
@@ -87,6 +101,15 @@ export function makePlan(
     return { after, kind, ...whereAndHow(random), lasts: Math.round(lasts) };
   });
 }
+
+/** Each of them once, or those that `only` names. */
+export const everydaySteps = (random: Random, only: readonly string[]): readonly Step[] =>
+  EVERYDAY.filter((kind) => only.length === 0 || only.includes(kind)).map((kind) => ({
+    after: 0,
+    kind,
+    ...whereAndHow(random),
+    lasts: 0,
+  }));
 
 /** Behind the other steps of a round, some at a time: all nodes come back after each of them. */
 export const resets = (random: Random): readonly Step[] =>

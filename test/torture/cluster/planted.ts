@@ -5,7 +5,7 @@ import type { Trouble } from "./plan.ts";
 
 export interface PlantedInCluster extends Planted {
   /** What brings it out, where that is rare among all other troubles: these alone, with time for what they set going. */
-  readonly troubles?: readonly Trouble[];
+  readonly troubles?: readonly (Trouble | Everyday)[];
 }
 
 export const plantedInCluster: readonly PlantedInCluster[] = [
@@ -71,6 +71,22 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
     edits: [
       edit("cluster/reclaim/transitions.ts", "[...this.#own, ...conditions]", "[...conditions]"),
     ],
+  },
+  {
+    bug: "a subnet is freed while one of its addresses is attached to another machine",
+    troubles: ["forgotten during a move"],
+    edits: [
+      edit(
+        "cluster/reclaim/free-by-hand.ts",
+        "leaving.inTransit.length > 0",
+        "leaving.inTransit.length < 0",
+      ),
+    ],
+  },
+  {
+    bug: "a known node writes over the new owner of its block",
+    troubles: ["block given twice"],
+    edits: [edit("core/cluster/membership.ts", "other.node !== node", "other.epoch < 0")],
   },
   {
     bug: "the brake is off by one",

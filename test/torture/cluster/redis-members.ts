@@ -1,4 +1,4 @@
-// A real Redis with a replica as the tortured cluster's store, as docs/store.md has it: a sentinel on each machine, and a server on two.
+// A real Redis with a replica as the tortured cluster's store, as docs/cluster.md has it: a sentinel on each machine, and a server on two.
 
 import { type RedisServer, startRedis } from "#test/kit/redis-server.ts";
 import { waitFor } from "#test/kit/wait-for.ts";

@@ -17,7 +17,7 @@ const RESUME_EVERY = 2 * SECOND;
 /** What was broken; nothing as a rule. */
 export async function runRound(world: World, plan: readonly Step[]): Promise<readonly string[]> {
   const resets = plan.filter(({ kind }) => kind === "store put back");
-  const troubles = plan.filter((step) => !resets.includes(step));
+  const troubles = plan.filter((step) => !resets.includes(step) && !isEveryday(step.kind));
   const note = (step: Step): void =>
     world.history.note({ kind: "nemesis", what: JSON.stringify(step) });
   if (resets.length > 0) {
@@ -46,6 +46,16 @@ export async function runRound(world: World, plan: readonly Step[]): Promise<rea
     if (broken.length > 0) return broken;
     await settleDown(world);
   }
+  for (const step of plan) {
+    if (!isEveryday(step.kind)) continue;
+    note(step);
+    const stop = new AbortController();
+    const resuming = keepResuming(world, stop.signal);
+    const broken = await everyday[step.kind](step, world).finally(() => stop.abort());
+    await resuming;
+    if (broken !== undefined) return [`${step.kind}: ${broken}`];
+    await settleDown(world);
+  }
   if (resets.length > 0) {
     for (const step of resets) {
       note(step);
@@ -67,7 +77,7 @@ async function keepResuming({ observer }: World, signal: AbortSignal): Promise<v
   while (!signal.aborted) {
     await delay(RESUME_EVERY, undefined, { signal }).catch(() => undefined);
     const brake = readBrake(view.get(central.keys.brake)?.value ?? "");
-    if ("fault" in brake || brake.value.suspended === "") continue;
+    if ("fault" in brake || ["", HELD].includes(brake.value.suspended)) continue;
     // The store may be away, or somebody moved the brake: the next time will do.
     await resumeReclaim(central).catch(() => undefined);
   }

@@ -60,7 +60,12 @@ export function* wrongChanges(history: readonly Event[], timeline: Timeline): Ge
   let books = new Books();
   let [era, revision] = [0, 0n];
   let made: Change[] = [];
+  const edits = new Set(
+    history.flatMap((event) => (event.kind === "edited" ? `${event.era} ${event.revision}` : [])),
+  );
   for (const change of timeline.changes) {
+    // An edit by hand gives no node a right, and takes none away.
+    if (edits.has(`${change.era} ${change.revision}`)) continue;
     if (change.era !== era) books = new Books();
     // One transaction is held against what was there before it.
     else if (change.revision !== revision) for (const one of made) books.apply(one);
@@ -254,8 +259,7 @@ function* tooMany(
   books: Books,
   history: readonly Event[],
 ): Generator<string> {
-  const record = books.node(node);
-  const instance = record?.machine?.["instance"];
+  const instance = sagaIn(change)?.machine["instance"];
   const looked = history.findLast(
     (event) => event.kind === "looked" && event.instance === instance && event.at < change.from,
   );

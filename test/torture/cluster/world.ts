@@ -165,6 +165,19 @@ export class World implements AsyncDisposable {
     this.guests.set(machine, new Guests(life, machine, about));
   }
 
+  /** A spare machine starts from a copy of the node's disk, with guests of its own. */
+  async clone(node: Node, machine: Machine): Promise<void> {
+    const life: MachineName = `clone-${machine.index}.${(this.#lives += 1)}`;
+    this.guests.get(machine)?.[Symbol.dispose]();
+    this.cloud.recreate(machine.index, life);
+    await machine.plug("up");
+    await machine.wipe(node.name);
+    await machine.copyDiskOf(node.machine);
+    await machine.start();
+    const about = { history: this.history, random: this.random, prefix: "02:00:ff:ff" };
+    this.guests.set(machine, new Guests(life, machine, about));
+  }
+
   /** Whether guests ask for anything. */
   allowGuests(may: boolean): void {
     for (const guests of this.guests.values()) guests.asks = may;

@@ -1,0 +1,193 @@
+// What operators and clouds do to a cluster at peace. Each event returns what went wrong, beside what the rules find.
+
+import { setTimeout as delay } from "node:timers/promises";
+import type { Everyday, Step } from "./plan.ts";
+import { statusOf } from "./peace.ts";
+import type { Node, World } from "./world.ts";
+
+/** Counted, not timed: a busy machine may stand still. Together they are far less than a node's periodic audit. */
+const [MOST_LOOKS, LOOK_EVERY] = [240, 250];
+const MAX_ENTRIES = 10_000;
+
+type Verdict = Promise<string | undefined>;
+
+async function unless(isSo: () => boolean | Promise<boolean>, fault: string): Verdict {
+  for (let looks = 0; looks < MOST_LOOKS; looks++) {
+    if (await isSo()) return undefined;
+    await delay(LOOK_EVERY);
+  }
+  return fault;
+}
+
+const nodeOf = (step: Step, { nodes }: World): Node => nodes[step.node % nodes.length]!;
+const isClosed = async ({ machine }: Pick<Node, "machine">, why: string) =>
+  (await statusOf(machine)).cluster?.closed?.includes(why) === true;
+const subnetOf = async ({ machine }: Node) => parsePrefix((await machine.pool()).subnet)!;
+
+async function edit({ observer, history }: World, changes: readonly KeyChange[]): Promise<void> {
+  for (let first = 0; first < changes.length; first += MAX_OPERATIONS) {
+    const outcome = await settle(
+      observer.central.store,
+      [],
+      changes.slice(first, first + MAX_OPERATIONS),
+    );
+    if (outcome.made)
+      history.note({ kind: "edited", era: observer.era, revision: outcome.revision });
+  }
+  await observer.catchUp();
+}
+
+export const everyday: Record<Everyday, (step: Step, world: World) => Verdict> = {
+  async "disk cloned"(step, world) {
+    const machine = world.random.pick(world.spares);
+    await world.clone(nodeOf(step, world), machine);
+    const fault = await unless(
+      () => isClosed({ machine }, "is a clone"),
+      "the clone does not know that it is one",
+    );
+    // Its guests ask meanwhile.
+    await delay(2 * SECOND);
+    await machine.kill();
+    return fault;
+  },
+
+  async "keys deleted"({ variant }, world) {
+    const {
+      central: { store, keys },
+      view,
+    } = world.observer;
+    const lists = [
+      keys.config,
+      keys.nodes(),
+      keys.subnets(),
+      keys.sessions(),
+      keys.blocks(),
+      keys.pool(),
+    ];
+    const found = await Promise.all(lists.map((list) => readAll(store, list, MAX_ENTRIES)));
+    const gone = found
+      .flatMap(({ entries }) => entries)
+      .filter(() => variant < 0.4 || world.random.chance(0.3));
+    await edit(
+      world,
+      gone.map(({ key }) => ({ key })),
+    );
+    if (!view.has(keys.config)) await world.found();
+    const own = await Promise.all(
+      world.nodes.map(async (node) => [
+        keys.nodes(node.name),
+        keys.subnets(node.name),
+        keys.block(await subnetOf(node)),
+      ]),
+    );
+    return unless(
+      () => own.flat().every((key) => view.has(key)),
+      "a living node's key is not restored",
+    );
+  },
+
+  async "node drained"(step, world) {
+    const node = nodeOf(step, world);
+    await setDrain(world.observer.central, node.name, true);
+    const fault = await unless(() => isClosed(node, "drained"), "it still allocates");
+    await node.machine.kill();
+    await node.machine.start();
+    const isKept = await isClosed(node, "drained");
+    await setDrain(world.observer.central, node.name, false);
+    return fault ?? (isKept ? undefined : "it allocates after a restart");
+  },
+
+  async "instance recreated"(step, world) {
+    const node = nodeOf(step, world);
+    const { central } = world.observer;
+    // As in real time, the new instance registers before the old one is given up.
+    await pauseReclaim(central, HELD);
+    await node.machine.kill();
+    await world.settle(node, node.machine);
+    await resumeReclaim(central);
+    const isAlone = async () =>
+      (await readNodes(central)).nodes.filter((one) => one.node === node.name).length === 1;
+    return unless(isAlone, "the old instance keeps its subnet");
+  },
+
+  async "forgotten during a move"(_, world) {
+    const { central, view } = world.observer;
+    const home = world.nodes.find(({ supply }) => supply === "movable")!;
+    const host = world.nodes.find(({ supply }) => supply === "whole")!;
+    const ip = (await home.machine.pool()).ips!.at(-1)!;
+    world.allowGuests(false);
+    world.guests
+      .get(home.machine)
+      ?.sendHome(
+        (await leasesOf(home.machine)).filter((one) => one.ip === ip && one.state === "leased"),
+      );
+    const isMoved = async () => (await host.machine.run("move", ip, "--to", host.name)).code === 0;
+    if (await unless(isMoved, "stuck")) return `${ip} does not move`;
+    await pauseReclaim(central, HELD);
+    // The command that brings it home dies after its first step.
+    const seen = await seeAddress(central, ip, home.name);
+    const key = central.keys.moves(ip);
+    await settle(
+      central.store,
+      [],
+      [{ key, value: JSON.stringify(moveBetween(seen, seen.from!, seen.to!)) }],
+    );
+    await waitFor(() => view.get(key)?.value.includes('"moving"'), {
+      what: `the release of ${ip}`,
+    });
+    await home.machine.kill();
+    world.cloud.turn(home.machine.index, "off");
+    const isForgotten = async () =>
+      (await host.machine.run("node", "forget", home.name, "--confirm-powered-off")).code === 0;
+    const fault = await unless(isForgotten, "the node cannot be forgotten");
+    const isLeft = [...world.cloud.fake.state.resources.interfaces()].some(({ nic }) =>
+      nic.aliases.some(({ ipCidrRange }) => ipCidrRange === `${ip}/32`),
+    );
+    if (isLeft) return fault ?? `${ip} is free, and still attached`;
+    await world.settle(home, home.machine);
+    return fault;
+  },
+
+  async "record outside a pool"(_, world) {
+    const {
+      central: { keys },
+      view,
+    } = world.observer;
+    const node = world.nodes.find(({ supply }) => supply === "whole")!;
+    const key = keys.pool(ipFromNumber(4, prefixLast(await subnetOf(node)) - 1n));
+    // A restored store has the record, and not the node's session.
+    await edit(world, [
+      { key, value: JSON.stringify({ node: node.name, epoch: 1, state: "cooling" }) },
+      { key: keys.sessions(node.name) },
+    ]);
+    return unless(() => !view.has(key), `${key} stays`);
+  },
+
+  /** The cloud would refuse a second machine, so the other owner exists only in the store. */
+  async "block given twice"(step, world) {
+    const {
+      central: { keys },
+      view,
+    } = world.observer;
+    const node = nodeOf(step, world);
+    const rival = [
+      { key: keys.block(await subnetOf(node)), value: JSON.stringify({ node: "rival", epoch: 1 }) },
+      { key: keys.sessions("rival"), value: JSON.stringify({ instance: "rival", bootId: "boot" }) },
+    ];
+    await edit(world, rival);
+    const isDisputed = async () =>
+      (await isClosed(node, "overlaps")) &&
+      view.keys().some((key) => key.startsWith(keys.disputes("rival")));
+    const fault = await unless(isDisputed, "the node allocates from another node's block");
+    await edit(
+      world,
+      rival.map(({ key }) => ({ key })),
+    );
+    return (
+      fault ?? unless(async () => !(await isClosed(node, "overlaps")), "the node stays closed")
+    );
+  },
+};
+
+/** The reason of a pause that lasts until its event is over. */
+export const HELD = "held by an event";
