@@ -9,46 +9,28 @@ import { type ClusterMember, startMember } from "#test/kit/cluster-member.ts";
 import { smallCluster } from "#test/kit/small-cluster.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
-import { type EtcdWorld, etcdWorld } from "#test/stores/etcd-world.ts";
+import { etcdWorld } from "#test/stores/etcd-world.ts";
 import { inParallel } from "./client.ts";
 import { processorTime } from "./processor.ts";
 
 export const NODES = 1_000;
-export const LEASES = 140;
+/** Until the last node's first passes are over and etcd has flushed them. */
+const SETTLE_MS = 3_000;
 /** For one node, on a machine that has hardly any time for them. */
 const JOIN_LIMIT_MS = 900_000;
-/** Changes of a busy fleet: each second so many nodes give so many addresses to others. */
-const BUSY_NODES = 17;
-const BUSY_LEASES = 5;
 
-/** Seconds on the clock, and of processor time. */
-export interface Used {
-  readonly seconds: number;
-  readonly store: number;
-  readonly nodes: number;
-}
-
-/** What etcd and this process, which plays the nodes, take for some work. */
-export async function usedFor(etcd: EtcdWorld, work: () => Promise<unknown>): Promise<Used> {
-  const look = () => [
-    performance.now(),
-    processorTime([etcd.members[0].pid()]),
-    processorTime([process.pid]),
-  ];
-  const before = look();
-  await work();
-  const [seconds = 0, store = 0, nodes = 0] = look().map(
-    (now, index) => (now - (before[index] ?? 0)) / 1e3,
-  );
-  return { seconds, store, nodes };
+/** etcd's counters at one moment. Times are in milliseconds. */
+interface Reading {
+  readonly at: number;
+  readonly processor: number;
+  readonly bytes: number;
+  readonly revision: number;
 }
 
 export interface Fleet extends AsyncDisposable {
-  readonly etcd: EtcdWorld;
-  /** Every node registers, and tells of its leases. */
-  join(): Promise<void>;
-  /** Leases change for so long. */
-  change(seconds: number): Promise<void>;
+  read(): Promise<Reading>;
+  /** Throws unless every node has its session. */
+  requireMembers(): Promise<void>;
 }
 
 /** Subnets of 10.64.0.0/14 by number. */
@@ -58,7 +40,8 @@ export async function startFleet(): Promise<Fleet> {
   await using undo = new AsyncDisposableStack();
   const { path: folder } = undo.use(await temporaryFolder());
   const etcd = undo.use(await etcdWorld());
-  await using cluster = await smallCluster(etcd.address);
+  const cluster = undo.use(await smallCluster(etcd.address));
+  const { store, keys, usage } = cluster.central;
   await cluster.put(cluster.central.keys.config, { ...CONFIG, parentCIDRs: ["10.64.0.0/14"] });
   const nodes: ClusterMember[] = [];
   const open = () =>
@@ -66,28 +49,33 @@ export async function startFleet(): Promise<Fleet> {
   undo.defer(async () => {
     await Promise.all(nodes.map((node) => node[Symbol.asyncDispose]()));
   });
+  await inParallel(NODES, async (number) => {
+    const about = {
+      node: `node-${number}`,
+      block: `${blockOf(number)}.0/24`,
+      more: { random: Math.random },
+    };
+    const node = startMember(join(folder, `${number}`), open, about);
+    nodes.push(node);
+    node.lease(`${blockOf(number)}.2`);
+    await node.member(1);
+  });
+  await waitFor(() => nodes.every((node) => node.unsynced() === 0), {
+    limit: JOIN_LIMIT_MS,
+    what: "the nodes' leases",
+  });
+  await delay(SETTLE_MS);
   const kept = undo.move();
   return {
-    etcd,
-    join: () =>
-      inParallel(NODES, async (number) => {
-        const block = blockOf(number);
-        const about = { node: `node-${number}`, block: `${block}.0/24` };
-        const node = startMember(join(folder, `${number}`), open, about);
-        nodes[number] = node;
-        for (let host = 1; host <= LEASES; host++) node.lease(`${block}.${host}`);
-        await waitFor(() => node.unsynced() === 0, {
-          limit: JOIN_LIMIT_MS,
-          what: `the leases of ${about.node}`,
-        });
-      }),
-    async change(seconds) {
-      for (let turn = 0; turn < seconds * BUSY_NODES; turn++) {
-        const number = turn % NODES;
-        for (let host = 1; host <= BUSY_LEASES; host++)
-          nodes[number]?.lease(`${blockOf(number)}.${host}`, { since: Date.now() });
-        await delay(1_000 / BUSY_NODES);
-      }
+    read: async () => ({
+      at: performance.now(),
+      processor: processorTime([etcd.members[0].pid()]),
+      bytes: (await usage?.())?.used ?? Number.NaN,
+      revision: Number((await store.range(keys.config, { limit: 1 })).revision),
+    }),
+    async requireMembers() {
+      const { entries } = await readAll(store, keys.sessions(), NODES);
+      if (entries.length < NODES) throw new Error(`only ${entries.length} nodes are members`);
     },
     [Symbol.asyncDispose]: () => kept.disposeAsync(),
   };
