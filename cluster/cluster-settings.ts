@@ -23,7 +23,7 @@ export function checkSettings(config: ClusterConfig): void {
   const read = readClusterConfig(writeClusterConfig(config));
   if ("fault" in read)
     throw new BrokerError("invalid-request", read.fault, {
-      hint: "cocoon-net cluster show tells the settings as they are",
+      hint: "cocoon-net cluster show prints the current settings",
     });
   const fault = rangesFault(config);
   if (fault !== undefined)
@@ -59,14 +59,14 @@ export const addedRanges = (before: ClusterConfig, after: ClusterConfig): readon
 
 const moved = (): BrokerError =>
   new BrokerError("stale-call", "pools or the cluster's settings were changed meanwhile", {
-    hint: "look at them by cocoon-net cluster show, then run this command again",
+    hint: "check them with cocoon-net cluster show, then run this command again",
   });
 
 const second = (keys: Keys): BrokerError =>
   new BrokerError(
     "not-confirmed",
-    `there is a cluster already: ${keys.shown(keys.config)} stands, and was not changed`,
-    { hint: "see it by cocoon-net cluster show, change it by cocoon-net cluster edit" },
+    `there is a cluster already: ${keys.shown(keys.config)} exists, and was not changed`,
+    { hint: "use cocoon-net cluster show or cocoon-net cluster edit" },
   );
 
 export interface StoredConfig {
@@ -83,7 +83,7 @@ export async function readCluster({ store, keys }: CentralStore): Promise<Stored
     "unknown-lease",
     `there is no cluster: ${keys.shown(keys.config)} is missing`,
     {
-      hint: "make one by cocoon-net cluster init, or correct the prefix in --store",
+      hint: "create one with cocoon-net cluster init, or correct the prefix in --store",
     },
   );
 }
@@ -108,7 +108,7 @@ export function refuseStranding(
   throw new BrokerError(
     "address-unavailable",
     `the new ranges would leave out ${named}${more}; nothing was changed`,
-    { hint: "keep the ranges that nodes live in; cocoon-net nodes shows who has which" },
+    { hint: "keep the ranges that contain nodes; cocoon-net nodes lists the blocks in use" },
   );
 }
 

@@ -78,7 +78,7 @@ export async function planForgetting(
       hint: "cocoon-net nodes --output wide lists nodes with their epochs",
     });
   if (isCurrent && session !== undefined)
-    throw new BrokerError("not-confirmed", `${node} lives: its session stands`, {
+    throw new BrokerError("not-confirmed", `${node} is alive: it has a session in the store`, {
       hint: "power the machine off first; its session ends within two minutes after that",
     });
   const blocks = its.map(({ prefix }) => prefix);
@@ -141,7 +141,7 @@ export async function forgetNode(
     const outcome = await settle(store, [...guards, ...conditions], changes);
     if (outcome.made) return;
     throw new BrokerError("stale-call", `${node} changed while it was being forgotten`, {
-      hint: "see whether it came back by cocoon-net nodes; if not, run this command again",
+      hint: "check with cocoon-net nodes whether it came back; if not, run this command again",
     });
   };
   const silent = [

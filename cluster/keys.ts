@@ -1,4 +1,4 @@
-// Where things stand in the central store (docs/store.md).
+// Where things stand in the central store (docs/cluster.md).
 
 import { type Ip, familyBits, parseIp } from "#core/address/address.ts";
 import { type Prefix, prefixOf, singlePrefix } from "#core/address/prefix.ts";

@@ -63,7 +63,7 @@ async function timeTransactions(central: CentralStore): Promise<readonly StoreFi
   } catch (thrown) {
     const { code, message, hint } = toBrokerError(thrown);
     if (code !== "store-refused") throw thrown;
-    const remedy = `nothing for a user that only looks; else ${hint}`;
+    const remedy = `none for a read-only user; otherwise ${hint}`;
     return [
       { check: "rights", state: "warning", detail: `no change is taken: ${message}`, remedy },
     ];
@@ -71,7 +71,7 @@ async function timeTransactions(central: CentralStore): Promise<readonly StoreFi
   const [median = 0, longest = 0] = [times[TRANSACTIONS / 2], times.at(-1)];
   const detail = `${TRANSACTIONS} transactions took ${median.toFixed(1)} ms each (median), ${longest.toFixed(1)} ms at most`;
   if (median <= SLOW) return [ok("latency", detail)];
-  const remedy = "give the store a faster disk, or one that is nearer; nodes serve all the same";
+  const remedy = "give the store a faster disk, or one that is nearer; nodes keep serving";
   return [{ check: "latency", state: "warning", detail, remedy }];
 }
 
@@ -103,7 +103,7 @@ async function readCluster(central: CentralStore): Promise<readonly StoreFinding
         check: "cluster",
         state: "warning",
         detail: `there is no cluster: ${place} is missing`,
-        remedy: "make one by cocoon-net cluster init, or correct the prefix in --store",
+        remedy: "create one with cocoon-net cluster init, or correct the prefix in --store",
       },
     ];
   const read = readClusterConfig(entry.value);
@@ -116,7 +116,7 @@ async function readCluster(central: CentralStore): Promise<readonly StoreFinding
       check: "cluster",
       state: "problem",
       detail: `${wrong.length} entries make no sense: ${named.join("; ")}`,
-      remedy: "correct or delete them; docs/store.md says what belongs there",
+      remedy: "correct or delete them; docs/cluster.md says what belongs there",
     },
   ];
 }

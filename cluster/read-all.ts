@@ -18,7 +18,7 @@ export async function readAll(store: Store, prefix: string, most: number): Promi
     entries.push(...page.entries);
     if (page.more && entries.length >= most)
       throw new BrokerError("store-refused", `more than ${most} entries stand under ${prefix}`, {
-        hint: "somebody else writes there; give this cluster a prefix of its own in --store",
+        hint: "another program writes there; give this cluster a prefix of its own in --store",
       });
   }
   return { entries, revision };

@@ -154,7 +154,7 @@ export async function register(
   }
   throw new BrokerError(
     "overloaded",
-    `${registration.node} was not registered: others were faster ${MAX_TRIES} times`,
+    `${registration.node} was not registered: other nodes changed the store first, ${MAX_TRIES} times`,
     {
       hint: "try again after a moment",
     },
@@ -170,7 +170,7 @@ function refuseChanged(
     ({ is }, at) => (seen[at]?.revision ?? "absent") === is,
   );
   if (isSame !== false) return;
-  throw new BrokerError("stale-call", `what ${inherits?.node} had is another's by now`, {
+  throw new BrokerError("stale-call", `the blocks of ${inherits?.node} changed owner meanwhile`, {
     hint: "see cocoon-net nodes, then run this command again",
   });
 }

@@ -18,7 +18,7 @@ export function understood<Value>(
     "store-refused",
     `${keys.shown(entry.key)} makes no sense: ${found.fault}`,
     {
-      hint: "correct it, or delete it when nobody needs it (docs/store.md says what belongs there)",
+      hint: "correct or delete the entry (docs/cluster.md lists the keys)",
     },
   );
 }

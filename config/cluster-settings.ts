@@ -30,22 +30,22 @@ export const clusterSettings = {
   warmAddresses: setting("number", "warm-addresses", z._default(wholeNumber(1, 1_024), 6), {
     placeholder: "count",
     meaning:
-      "How many free addresses are to stand ready on a node with --pool-size auto: with fewer it takes more (docs/growth.md).",
+      "A node with --pool-size auto takes more addresses when fewer than this are free (docs/cluster.md).",
     usedBy: ["daemon"],
   }),
   reclaimer: setting("switch", "reclaimer", offByDefault, {
     meaning:
-      "This broker may be the one that brings dead nodes' addresses back; a few in a cluster are enough (docs/reclaim.md).",
+      "Let this broker reclaim dead nodes' addresses. Two or three reclaimers in a cluster are enough (docs/node-failure.md).",
     usedBy: ["daemon"],
   }),
   rejoin: setting("switch", "rejoin", offByDefault, {
     meaning:
-      "A node whose subnet was given to others is set up anew by itself, with another subnet (docs/reclaim.md).",
+      "Set the node up again with a new subnet if its subnet was reclaimed (docs/node-failure.md).",
     usedBy: ["daemon"],
   }),
   follow: setting("switch", "follow", offByDefault, {
     meaning:
-      "A guest that comes from another node of the cluster gets its address there by itself (GKE; docs/moves.md); every guest that is new here waits some seconds longer.",
+      "Fetch the address of a VM that arrives from another node (GKE; docs/cluster.md). Every new VM waits a few seconds longer.",
     usedBy: ["daemon"],
   }),
 } as const;

@@ -130,7 +130,7 @@ export function createMoves(options: MovesOptions): Moves {
   function reasonToKeep(ip: Ip, { follows }: Move): string | undefined {
     if (follows !== undefined && options.isHere(follows)) return `${follows} is still there`;
     return leasing.ledger.lease(ip)?.state === "quarantined"
-      ? "it is in quarantine, since somebody else was seen to use it"
+      ? "it is in quarantine, because another host was seen using it"
       : undefined;
   }
 

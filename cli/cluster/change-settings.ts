@@ -69,7 +69,7 @@ export async function initCluster(context: Context, command: Command): Promise<v
   if (dryRun) return;
   await context.terminal.progress("writing the settings", () => createCluster(central, wanted));
   context.terminal.err(
-    "done: the cluster is made\nnext: cocoon-net cluster import for nodes that serve already; then start each daemon with --store\n",
+    "done: the cluster is created\nnext: cocoon-net cluster import for nodes that serve already; then start each daemon with --store\n",
   );
 }
 
@@ -104,7 +104,7 @@ export async function changeSettings(context: Context, command: Command): Promis
   await context.terminal.progress("writing the settings", () =>
     editCluster(central, stored, after),
   );
-  context.terminal.err("done: it holds for every node that registers from now on\n");
+  context.terminal.err("done: the settings are changed\n");
 }
 
 function noteManualNodes(

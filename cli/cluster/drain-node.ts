@@ -21,7 +21,7 @@ export async function drainNode(
   const central = await context.store(await context.config(command));
   await using _store = central.store;
   await setDrain(central, node, !undo);
-  if (undo) return terminal.err(`done: ${node} gives addresses away again within a minute\n`);
+  if (undo) return terminal.err(`done: ${node} allocates addresses again\n`);
   const signal = context.interrupted();
   await terminal.progress(`waiting until ${node} is empty`, async () => {
     while (!(await isEmpty(central, node))) {
@@ -29,7 +29,7 @@ export async function drainNode(
       signal.throwIfAborted();
     }
   });
-  terminal.err(`done: nobody has an address on ${node}, and nobody gets one\n`);
+  terminal.err(`done: ${node} is drained, and none of its addresses is in use\n`);
 }
 
 /** It says that it gives nothing away, and the store knows of nobody there. */
@@ -39,6 +39,6 @@ async function isEmpty(central: CentralStore, node: string): Promise<boolean> {
   if (seen?.record === undefined)
     throw new BrokerError("unknown-lease", `${node} is no node of the cluster any more`);
   if (!seen.record.drain)
-    throw new BrokerError("stale-call", `somebody else wants ${node} to give addresses away again`);
+    throw new BrokerError("stale-call", `another command cancelled the drain of ${node}`);
   return seen.record.closed !== "" && (await leasedOn(central, seen)) === 0;
 }

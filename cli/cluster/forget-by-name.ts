@@ -34,14 +34,17 @@ export async function forgetByName(
   const central = await context.store(await context.config(command));
   await using _store = central.store;
   using hands = openCloudHands();
-  const { leaving, machine } = await terminal.progress(`looking what ${node} has`, async () => {
-    const plan = await planForgetting(
-      central,
-      node,
-      epoch === undefined ? undefined : Number(epoch),
-    );
-    return { leaving: plan, machine: cloud ? plan.machine : undefined };
-  });
+  const { leaving, machine } = await terminal.progress(
+    `reading the blocks of ${node}`,
+    async () => {
+      const plan = await planForgetting(
+        central,
+        node,
+        epoch === undefined ? undefined : Number(epoch),
+      );
+      return { leaving: plan, machine: cloud ? plan.machine : undefined };
+    },
+  );
   const there = machine && (await lookAt(context, hands, machine));
   const { addresses } = leaving;
   const blocks = leaving.blocks.map(formatPrefix);
@@ -69,7 +72,7 @@ export async function forgetByName(
   if (dryRun) return;
   await requireConsent(context, {
     yes: confirmPoweredOff,
-    because: [`others may get ${blocks.join(" ") || "its name"} at once`],
+    because: [`other nodes may get ${blocks.join(" ") || "its name"} at once`],
     question: `Is the machine ${node} powered off, for good?`,
     flag: "--confirm-powered-off",
   });

@@ -49,7 +49,7 @@ export async function importFleet(
   if (dryRun) return;
   await context.terminal.progress("writing the blocks", () => importNodes(central, config, nodes));
   context.terminal.err(
-    "done: each block waits for its node\nnext: start each daemon with --store\n",
+    "done: each block is reserved for its node\nnext: start each daemon with --store\n",
   );
 }
 

@@ -46,7 +46,7 @@ function tellMoves(
     const to = isOver ? holder.node : move.to.node;
     const since = relative(Date.parse(move.since), now());
     terminal.err(
-      `${ip} is on its way to ${to}, begun ${since}; if nobody is at it: cocoon-net move ${ip} --to ${to}\n`,
+      `${ip} is on its way to ${to}, begun ${since}; to finish it: cocoon-net move ${ip} --to ${to}\n`,
     );
   }
   if (moves.length > MAX_MOVES)

@@ -50,7 +50,7 @@ async function addressOf(central: CentralStore, name: string): Promise<Ip> {
   const holder = parseMac(name) ?? name;
   const found = parseIp(name) ?? (await findHolders(central, new Set([holder]))).get(holder)?.ip;
   if (found !== undefined) return found;
-  throw new BrokerError("unknown-lease", `no node has told of an address that ${name} has`, {
+  throw new BrokerError("unknown-lease", `the store has no address for ${name}`, {
     hint: "give an IP address, a guest's MAC, or NAMESPACE/POD of a sticky pod; cocoon-net leases --cluster lists them",
   });
 }

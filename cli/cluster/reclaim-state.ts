@@ -41,7 +41,7 @@ function nameIn(text: string): string {
   try {
     return oneLine(String(JSON.parse(text).name));
   } catch {
-    return "somebody who wrote nonsense";
+    return "unknown (the entry is invalid)";
   }
 }
 
@@ -53,7 +53,7 @@ export async function pauseByHand(
   const central = await context.store(await context.config(command));
   await using _store = central.store;
   await pauseReclaim(central, reason || "by hand");
-  context.terminal.err("done: nothing is taken from any node\nnext: cocoon-net reclaim resume\n");
+  context.terminal.err("done: reclaim is paused\nnext: cocoon-net reclaim resume\n");
 }
 
 export async function resumeByHand(context: Context, command: Command): Promise<void> {

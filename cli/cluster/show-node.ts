@@ -17,7 +17,7 @@ export async function showNode(context: Context, command: Command, name: string)
   const machines = nodes.filter(({ node }) => node === name);
   const seen = machines.at(-1);
   if (seen === undefined)
-    throw new BrokerError("unknown-lease", `nothing is known of a node ${name}`, {
+    throw new BrokerError("unknown-lease", `the cluster has no node ${name}`, {
       hint: "cocoon-net nodes lists them",
     });
   const { node, epoch, status, record } = seen;

@@ -57,10 +57,10 @@ export async function takePlace(
     yes,
     because:
       estate === undefined ? [] : [`${node} loses ${subnet}, where ${inUse} addresses are in use`],
-    question: "Is this machine to take its place?",
+    question: "Replace it with this machine?",
   });
   const degraded = await make(context, config, { central, place, estate, pool });
-  context.terminal.err(`done: ${subnet} is this node's, as it was ${node}'s\n`);
+  context.terminal.err(`done: this node took over ${subnet} from ${node}\n`);
   for (const reason of degraded) context.terminal.err(`less than before: ${reason}\n`);
   if (degraded.length > 0) context.exit(EXIT_DEGRADED);
   context.terminal.err(NEXT_AFTER_POOL);

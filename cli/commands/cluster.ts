@@ -12,7 +12,7 @@ import { addSettings } from "#cli/setting-options.ts";
 
 export function clusterCommand(context: Context): Command {
   const command = new Command("cluster")
-    .description("make, see and change the cluster that nodes share their ranges in")
+    .description("create, show and change a cluster")
     .helpCommand(false)
     .addHelpText(
       "after",
@@ -39,13 +39,13 @@ const withSettings = (command: Command): Command =>
       .addOption(
         new Option(
           "--reclaim <mode>",
-          "what becomes of a dead node's addresses; automatic: they come back once its cloud says that it does not run",
+          "automatic: free a dead node's addresses once its cloud reports the machine off",
         ).choices(RECLAIM_MODES),
       )
       .addOption(
         new Option(
           "--threshold <name=seconds,...>",
-          `how long a silent node is waited for: ${Object.keys(USUAL_THRESHOLDS).join(", ")} (docs/reclaim.md)`,
+          `waits for a silent node, such as alert=90s: ${Object.keys(USUAL_THRESHOLDS).join(", ")} (docs/node-failure.md)`,
         ).argParser(thresholdsOf),
       )
       .addOption(new Option("--dry-run", "print the plan, change nothing"))
@@ -55,7 +55,7 @@ const withSettings = (command: Command): Command =>
 
 function initClusterCommand(context: Context): Command {
   const command = withSettings(
-    new Command("init").description("make the cluster, once, in the central store"),
+    new Command("init").description("create the cluster in the central store"),
   ).addHelpText(
     "after",
     `\nExamples:\n  cocoon-net cluster init --parent 172.20.0.0/16 --reserve 172.20.0.0/20\n  cocoon-net cluster init --parent 10.64.0.0/14,10.80.0.0/16 --prefix-length 25 --dry-run\n\nWithout --prefix-length each node gets a /${USUAL_LENGTH}.`,
@@ -85,7 +85,7 @@ function editClusterCommand(context: Context): Command {
     new Command("edit").description("change the cluster's settings; nodes keep their blocks"),
   ).addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net cluster edit --parent 172.20.0.0/16,172.21.0.0/16\n  cocoon-net cluster edit --reserve 172.20.0.0/20 --dry-run\n\nA list replaces the whole list before. What is not named stays, and so does every node: ranges in which one lives cannot go.",
+    "\nExamples:\n  cocoon-net cluster edit --parent 172.20.0.0/16,172.21.0.0/16\n  cocoon-net cluster edit --reserve 172.20.0.0/20 --dry-run\n\nA list replaces the previous list. Other settings stay. A range that contains a node's block cannot be removed.",
   );
   return command.action(async () => {
     const { changeSettings } = (await import("#cli/cluster/work.ts")).clusterWork;
@@ -95,7 +95,7 @@ function editClusterCommand(context: Context): Command {
 
 function importCommand(context: Context): Command {
   const command = new Command("import")
-    .description("set the blocks of nodes that serve already aside for them, before they register")
+    .description("reserve the subnets of existing nodes before they register")
     .argument("<path...>", "the pool.json of each node")
     .addOption(new Option("--dry-run", "list the nodes and what overlaps, change nothing"))
     .addOption(outputOption());

@@ -6,15 +6,15 @@ import { addSettings } from "#cli/setting-options.ts";
 
 export function moveCommand(context: Context): Command {
   const command = new Command("move")
-    .description("take one address to another node, with its guest's lease (gke)")
+    .description("move one address to another node, with its guest's lease (gke)")
     .argument(
       "<address>",
       "an IP address, the MAC of the guest that has it, or NAMESPACE/POD that it is kept for",
     )
-    .requiredOption("--to <node>", "the node that is to have it");
+    .requiredOption("--to <node>", "the target node");
   addSettings(command, "move").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net move 172.20.100.7 --to node-7\n  cocoon-net move 52:54:00:12:34:56 --to node-7\n\nInterrupted, it is finished by the same command; --to with the node that had the address takes it back.",
+    "\nExamples:\n  cocoon-net move 172.20.100.7 --to node-7\n  cocoon-net move 52:54:00:12:34:56 --to node-7\n\nRepeat an interrupted command to finish the move. To undo it, name the old node in --to.",
   );
   return command.action(async (address: string, options: { readonly to: string }) => {
     const { moveByName } = (await import("#cli/cluster/work.ts")).clusterWork;

@@ -8,7 +8,7 @@ import { addSettings } from "#cli/setting-options.ts";
 
 export function nodeCommand(context: Context): Command {
   const command = new Command("node")
-    .description("see one node of the cluster, empty it, or free what it had when it is gone")
+    .description("show, drain or forget a node of the cluster")
     .helpCommand(false)
     .addHelpText(
       "after",
@@ -20,7 +20,7 @@ export function nodeCommand(context: Context): Command {
 
 function showCommand(context: Context): Command {
   const command = new Command("show")
-    .description("show what the cluster knows of a node, and how far it is from being given up")
+    .description("show a node's status, blocks and machine")
     .argument("<node>")
     .addOption(outputOption());
   addSettings(command, "node").addHelpText(
@@ -35,12 +35,12 @@ function showCommand(context: Context): Command {
 
 function drainCommand(context: Context): Command {
   const command = new Command("drain")
-    .description("have a node give nothing new away, and wait until nobody has an address there")
+    .description("stop allocation on a node, and wait until none of its addresses is in use")
     .argument("<node>")
-    .addOption(new Option("--undo", "the node gives addresses away again"));
+    .addOption(new Option("--undo", "let the node allocate again"));
   addSettings(command, "node").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net node drain node-7\n  cocoon-net node drain node-7 --undo\n\nWhoever has an address there keeps it. Interrupted, it stays as it is: the same command goes on waiting.",
+    "\nExamples:\n  cocoon-net node drain node-7\n  cocoon-net node drain node-7 --undo\n\nExisting leases stay. If you interrupt the command, the node stays drained.",
   );
   return command.action(async (node: string) => {
     const { drainNode } = (await import("#cli/cluster/work.ts")).clusterWork;
@@ -50,15 +50,19 @@ function drainCommand(context: Context): Command {
 
 function forgetCommand(context: Context): Command {
   const command = new Command("forget")
-    .description("free what a node had whose machine is powered off for good, in its cloud too")
+    .description(
+      "free the addresses of a node that is permanently off, in the store and in its cloud",
+    )
     .argument("<node>", "its name, or NODE@EPOCH for an earlier machine of that name")
-    .addOption(new Option("--confirm-powered-off", "agree that the machine is off, for good"))
-    .addOption(new Option("--no-cloud", "leave alone what its machine has in its cloud"))
+    .addOption(new Option("--confirm-powered-off", "confirm that the machine is permanently off"))
+    .addOption(
+      new Option("--no-cloud", "change nothing in the cloud; detach the addresses yourself"),
+    )
     .addOption(new Option("--dry-run", "say what would be freed, change nothing"))
     .addOption(outputOption());
   addSettings(command, "node").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net node forget node-7 --dry-run\n  cocoon-net node forget node-7@2 --confirm-powered-off\n\nA machine that its cloud says is running loses nothing.",
+    "\nExamples:\n  cocoon-net node forget node-7 --dry-run\n  cocoon-net node forget node-7@2 --confirm-powered-off\n\nThe command refuses a machine that its cloud reports as running.",
   );
   return command.action(async (node: string) => {
     const options: ForgetOptions = command.opts();

@@ -11,7 +11,7 @@ export function nodesCommand(context: Context): Command {
     .addOption(outputOption());
   addSettings(command, "nodes").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net nodes\n  cocoon-net nodes --output wide --store etcd://10.0.0.2:2379\n\nSuspect: nobody has heard of the node for a while; it may serve all the same. Fencing, Taking, Resting: it was given up, and its\naddresses are on their way back. Replaced: another machine has its name. Expected: its block was imported, and it has not registered yet.",
+    "\nExamples:\n  cocoon-net nodes\n  cocoon-net nodes --output wide --store etcd://10.0.0.2:2379\n\nSuspect: the node's session has ended, but it may still serve. Fencing, Taking, Resting: its addresses are\nbeing reclaimed. Replaced: another machine has its name. Expected: its block was imported, and it has not registered yet.",
   );
   return command.action(async () => {
     const { listNodes } = (await import("#cli/cluster/work.ts")).clusterWork;

@@ -7,7 +7,7 @@ import { addSettings } from "#cli/setting-options.ts";
 
 export function reclaimCommand(context: Context): Command {
   const command = new Command("reclaim")
-    .description("see which dead nodes' addresses are coming back, and stop or resume that")
+    .description("show, pause or resume the reclaim of dead nodes' addresses")
     .helpCommand(false)
     .addHelpText("after", "\nExamples:\n  cocoon-net reclaim list\n  cocoon-net reclaim resume");
   for (const make of [listCommand, pauseCommand, resumeCommand]) command.addCommand(make(context));
@@ -16,7 +16,7 @@ export function reclaimCommand(context: Context): Command {
 
 function listCommand(context: Context): Command {
   const command = new Command("list")
-    .description("list the nodes that were given up, each with its step, and who leads")
+    .description("list the nodes that are being reclaimed, and the leading reclaimer")
     .addOption(outputOption());
   addSettings(command, "reclaim").addHelpText(
     "after",
@@ -30,8 +30,8 @@ function listCommand(context: Context): Command {
 
 function pauseCommand(context: Context): Command {
   const command = new Command("pause")
-    .description("take nothing from any node until somebody resumes it")
-    .addOption(new Option("--reason <text>", "told to everybody who looks").default("by hand"));
+    .description("pause reclaim until an operator resumes it")
+    .addOption(new Option("--reason <text>", "shown by reclaim list").default("by hand"));
   addSettings(command, "reclaim").addHelpText(
     "after",
     '\nExamples:\n  cocoon-net reclaim pause\n  cocoon-net reclaim pause --reason "the network is being changed"',
@@ -45,11 +45,11 @@ function pauseCommand(context: Context): Command {
 
 function resumeCommand(context: Context): Command {
   const command = new Command("resume").description(
-    "go on, also with the nodes that fell silent together",
+    "resume reclaim, also for nodes that fell silent together",
   );
   addSettings(command, "reclaim").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net reclaim resume\n\nEach machine's cloud is asked all the same whether it runs.",
+    "\nExamples:\n  cocoon-net reclaim resume\n\nThe reclaimer still asks the cloud whether each machine is off.",
   );
   return command.action(async () => {
     const { resumeByHand } = (await import("#cli/cluster/work.ts")).clusterWork;

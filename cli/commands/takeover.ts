@@ -13,12 +13,12 @@ export function takeoverCommand(context: Context): Command {
     .addOption(new Option("--dry-run", "print the plan, change nothing"))
     .addOption(new Option("--yes", "do not ask before anything is taken from the node"))
     .addOption(
-      new Option("--confirm-powered-off", "agree that the node's machine is off, for good"),
+      new Option("--confirm-powered-off", "confirm that the node's machine is permanently off"),
     )
     .addOption(outputOption());
   addSettings(command, "takeover").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net takeover node-7 --store etcd://10.0.0.5:2379 --dry-run\n  cocoon-net takeover node-7 --store etcd://10.0.0.5:2379 --confirm-powered-off --yes\n\nRun it on the machine that is to take the node's place, and that has no pool yet. Nothing is taken from a machine that its\ncloud says is running, unless the node was drained and its broker ended. A run that failed or was killed is finished by\nrunning it again (docs/moves.md).",
+    "\nExamples:\n  cocoon-net takeover node-7 --store etcd://10.0.0.5:2379 --dry-run\n  cocoon-net takeover node-7 --store etcd://10.0.0.5:2379 --confirm-powered-off --yes\n\nRun this on the replacement machine, which must have no pool. The command refuses a node that its cloud reports as\nrunning, unless it was drained and its broker stopped. Repeat an interrupted command\nto finish it (docs/node-failure.md).",
   );
   return command.action(async (node: string) => {
     const options: TakeoverOptions = command.opts();

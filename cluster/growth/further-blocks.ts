@@ -86,7 +86,7 @@ export async function reserveBlocks(
     }
     if (found.length > 0) return found;
     throw new BrokerError("pool-exhausted", "no block of the cluster's ranges is free", {
-      hint: "add a range by cocoon-net cluster edit; cocoon-net nodes shows who has which",
+      hint: "add a range with cocoon-net cluster edit; cocoon-net nodes lists the blocks in use",
     });
   });
 }
@@ -105,7 +105,7 @@ export async function restoreBlocks(
       throw new BrokerError(
         "address-unavailable",
         `${formatPrefix(prefix)}, which this machine has, is ${other.node}'s (epoch ${other.epoch}) in the store`,
-        { hint: "the store was put back to an earlier time: forget that node if it is gone" },
+        { hint: "the store was restored from a backup: forget that node if it is gone" },
       );
     }
     return had.filter((prefix) => !blocks.some((block) => overlaps(block.prefix, prefix)));
@@ -139,7 +139,10 @@ async function take(
     if (outcome.made) return chosen;
     if (outcome.seen[0]?.revision !== member.fence.is) throw replaced(member);
   }
-  throw new BrokerError("overloaded", `others were faster ${MAX_TRIES} times to take a block`);
+  throw new BrokerError(
+    "overloaded",
+    `other nodes took the chosen block first, ${MAX_TRIES} times`,
+  );
 }
 
 /** From now on nothing else can become of them. */

@@ -85,7 +85,7 @@ function refusal(refused: MoveRefusal, ip: Ip, to: string, seen: SeenAddress): B
   switch (refused) {
     case "nobody":
       return new BrokerError("unknown-lease", `${ip} is in no node's block`, {
-        hint: "cocoon-net nodes shows who has which",
+        hint: "cocoon-net nodes lists the blocks in use",
       });
     case "unknown":
       return new BrokerError("unknown-lease", `no node ${to} is registered`, {
@@ -94,15 +94,15 @@ function refusal(refused: MoveRefusal, ip: Ip, to: string, seen: SeenAddress): B
     case "unsupported":
       return unsupported(ip, seen);
     case "source-silent":
-      return new BrokerError("not-ready", `nobody hears of ${from}, which may still serve ${ip}`, {
+      return new BrokerError("not-ready", `${from} is silent and may still serve ${ip}`, {
         hint: "start it again; or when its machine is off for good: cocoon-net node forget",
       });
     case "target-silent":
-      return new BrokerError("not-ready", `nobody hears of ${to}, so it cannot take ${ip}`, {
+      return new BrokerError("not-ready", `${to} is silent, so it cannot take ${ip}`, {
         hint: "start its broker, or name another node",
       });
     case "target-closed":
-      return new BrokerError("not-ready", `${to} takes nothing new: ${seen.to?.closed}`, {
+      return new BrokerError("not-ready", `${to} accepts no new addresses: ${seen.to?.closed}`, {
         hint: "name another node",
       });
     case "under-way": {
@@ -124,11 +124,11 @@ function unsupported(ip: Ip, { from, to }: SeenAddress): BrokerError {
     ? new BrokerError(
         "unsupported",
         `${ip} cannot move by itself on ${platform}: the VPC drops what an interface sends from outside its own subnet`,
-        { hint: "a node's subnet can move as a whole (docs/moves.md)" },
+        { hint: "a node's subnet can move as a whole (docs/node-failure.md)" },
       )
     : new BrokerError(
         "unsupported",
-        `${ip} cannot move by itself: no cloud can be told to route it to another machine`,
+        `${ip} cannot move by itself: there is no cloud that could route it to another machine`,
         { hint: "single addresses move between nodes that cocoon-net init set up on GKE" },
       );
 }

@@ -127,14 +127,14 @@ async function callOff(
 ): Promise<BrokerError> {
   await write(central, conditions, [{ key: central.keys.moves(ip) }]);
   return new BrokerError("address-unavailable", `${from.node} keeps ${ip}: ${refused}`, {
-    hint: `cocoon-net why ${ip} there tells more`,
+    hint: `cocoon-net why ${ip} on that node shows the details`,
   });
 }
 
 function requireArrival({ ip, to }: MoveOrder, { from }: SeenAddress): void {
   if (from?.node === to) return;
   throw new BrokerError("stale-call", `${ip} is ${from?.node ?? "nobody"}'s by now`, {
-    hint: "somebody else moved it, or its node was forgotten: look by cocoon-net why --cluster",
+    hint: "another command moved it, or its node was forgotten: check with cocoon-net why --cluster",
   });
 }
 

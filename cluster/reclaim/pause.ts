@@ -33,7 +33,11 @@ async function write(
   const conditions = [{ key: keys.brake, is: view.brakeEntry?.revision ?? "absent" }] as const;
   const outcome = await settle(store, conditions, changes);
   if (!outcome.made)
-    throw new BrokerError("stale-call", "the brake was moved by somebody else meanwhile", {
-      hint: "look at it by cocoon-net reclaim list, then run this command again",
-    });
+    throw new BrokerError(
+      "stale-call",
+      "reclaim was paused or resumed by another process meanwhile",
+      {
+        hint: "check it with cocoon-net reclaim list, then run this command again",
+      },
+    );
 }

@@ -32,7 +32,7 @@ export async function claim(
   if (rival !== undefined && !isOwn)
     throw new BrokerError(
       "already-running",
-      `${"value" in read ? read.value.node : "another machine"} is at work on what ${node} had`,
+      `${"value" in read ? read.value.node : "another machine"} is already taking over or freeing ${node}`,
       { hint: "cocoon-net reclaim list shows how far it is" },
     );
   const { record } = entries;
@@ -64,8 +64,8 @@ export async function claim(
     ],
   );
   if (!outcome.made)
-    throw new BrokerError("stale-call", `something of ${node} changed in this moment`, {
-      hint: "see whether it came back by cocoon-net nodes; if not, run this command again",
+    throw new BrokerError("stale-call", `the records of ${node} changed meanwhile`, {
+      hint: "check with cocoon-net nodes whether it came back; if not, run this command again",
     });
   return { key, is: outcome.revision };
 }

@@ -43,10 +43,10 @@ export async function readEstate(
   const epoch = begun?.epoch ?? record?.epoch ?? 0;
   const isCurrent = record?.epoch === epoch && record.status !== FORGOTTEN;
   if (isCurrent && session !== undefined)
-    throw new BrokerError("not-confirmed", `${node} lives: its session stands`, {
+    throw new BrokerError("not-confirmed", `${node} is alive: it has a session in the store`, {
       hint: record.drain
         ? `end its broker there: systemctl disable --now cocoon-net`
-        : `power it off; or empty it by cocoon-net node drain ${node} and end its broker`,
+        : `power it off; or run cocoon-net node drain ${node} and stop its broker`,
     });
   if (begun !== undefined && begun.heir === "" && begun.step !== "fencing")
     throw new BrokerError("not-confirmed", `what ${node} had is being freed already`, {
@@ -75,7 +75,7 @@ export async function readEstate(
   const terms = takeoverTerms(owner, isConfirmed) ?? before;
   if (terms === undefined)
     throw new BrokerError("not-confirmed", `nothing proves that the machine of ${node} is off`, {
-      hint: "if it is, for good, say so by --confirm-powered-off",
+      hint: "if it is permanently off, pass --confirm-powered-off",
     });
   return {
     ...place,

@@ -132,5 +132,5 @@ async function addStray(
 
 const unsupported = (why: string): BrokerError =>
   new BrokerError("unsupported", why, {
-    hint: "free what it had by cocoon-net node forget, and set this machine up by cocoon-net init",
+    hint: "free its blocks with cocoon-net node forget, and set this machine up with cocoon-net init",
   });

@@ -86,7 +86,7 @@ export async function takeAway(options: TakingAway): Promise<TakenAway> {
         if (cloud?.state === "running") throw running(node);
         progress(
           isSuspended
-            ? `nothing is taken from any node now: ${suspended}`
+            ? `reclaim is suspended: ${suspended}`
             : `waiting ${Math.round(fencedAfter(saga.fence))} s, by when ${node} has stopped by itself`,
         );
         await delay(PERIOD, undefined, { signal }).catch(() => undefined);
@@ -118,7 +118,7 @@ async function look({ central, estate, token }: TakingAway): Promise<Look> {
   ]);
   const saga = readSaga(entry?.value ?? "");
   if (entry === undefined || "fault" in saga || heir?.revision !== token.is)
-    throw new BrokerError("stale-call", `this machine is no longer heir of ${name}`, {
+    throw new BrokerError("stale-call", `this machine is no longer the replacement of ${name}`, {
       hint: "see cocoon-net reclaim list, then run this command again",
     });
 
@@ -142,5 +142,5 @@ const deadMachine = ({ node, saga }: Estate): NodeMachine => ({
 
 const running = (node: string): BrokerError =>
   new BrokerError("not-confirmed", `${node} runs, says its cloud: nothing was taken from it`, {
-    hint: `power it off; or empty it by cocoon-net node drain ${node} and end its broker`,
+    hint: `power it off; or run cocoon-net node drain ${node} and stop its broker`,
   });

@@ -142,7 +142,7 @@ warning: /cocoon-net/cidrs/nowhere makes no sense and is left out: it is no bloc
     expect(await run("node forget a --confirm-powered-off")).toMatchObject({
       code: 5,
       out: "",
-      err: expect.stringContaining("a lives: its session stands"),
+      err: expect.stringContaining("a is alive: it has a session in the store"),
     });
     await session.close();
     const plan = "1. remove a (epoch 1): frees 10.1.100.0/24 with 120 addresses in use\n";
@@ -174,7 +174,7 @@ warning: /cocoon-net/cidrs/nowhere makes no sense and is left out: it is no bloc
     expect((await run("node forget away --confirm-powered-off")).err).toContain(`next: ${next}`);
     expect(await valueOf("cidrs/0a016407-32")).toBe('{"node":"home","epoch":1}');
     expect((await run("nodes")).err).toBe(
-      `10.1.100.7 is on its way to home, begun now; if nobody is at it: ${next}\n`,
+      `10.1.100.7 is on its way to home, begun now; to finish it: ${next}\n`,
     );
   });
 
@@ -221,7 +221,7 @@ describe("store check", () => {
     const empty = await run("store check");
     expect(empty).toMatchObject({ code: 0 });
     expect(empty.out).toMatch(/^ok +latency: 20 transactions took/m);
-    expect(empty.out).toContain("remedy: make one by cocoon-net cluster init");
+    expect(empty.out).toContain("remedy: create one with cocoon-net cluster init");
     expect((await cluster.central.store.range("/", { limit: 1 })).entries).toEqual([]);
     await init();
     await cluster.put("/cocoon-net/nodes/a", "nonsense");

@@ -18,9 +18,12 @@ const folder = (await run([build], { limit: BUILD_LIMIT_MS })).trim();
 process.env["PATH"] = `${folder}:${process.env["PATH"]}`;
 
 test("it is etcd 3.6, and fit to serve", async () => {
-  await using here = await etcdWorld();
+  await using here = await etcdWithLogin();
   const findings = await waitFor(
-    () => inspectEtcdStore(parseEtcdAddress(here.address)).catch(() => undefined),
+    () =>
+      inspectEtcdStore(parseEtcdAddress(`etcd://${here.members[0].address}${here.query}`)).catch(
+        () => undefined,
+      ),
     { what: "an answer" },
   );
   expect(findings).toContainEqual(
@@ -29,5 +32,43 @@ test("it is etcd 3.6, and fit to serve", async () => {
   expect(findings.filter(({ state }) => state === "problem")).toEqual([]);
 });
 
-etcdContract();
+test("an idle node keeps its session and its subscription over many tokens", async () => {
+  await using here = await etcdWithLogin();
+  await using site = await memberSite(`etcd://${here.members[0].address}${here.query}`, {
+    ...CONFIG,
+    thresholds: { session: 6 },
+  });
+  const node = await site.start("one", "10.1.7.0/24");
+  const { fence } = await node.member(1);
+  await delay(15_000);
+  expect(await site.central.store.get([fence.key])).toMatchObject([{ revision: fence.is }]);
+  await site.run("node drain one");
+  expect([node.closed(), node.troubles]).toEqual(["the node is being drained", []]);
+});
+
+test("a learner in the address is passed over", async () => {
+  await using here = await etcdWorld();
+  using client = reservePort();
+  using peer = reservePort();
+  const [clientUrl, peerUrl] = [client, peer].map(({ port }) => `http://127.0.0.1:${port}`);
+  const added = await withEtcdctl(
+    here.members[0],
+    `etcdctl member add learner --learner --peer-urls=${peerUrl}`,
+  );
+  const settings = added
+    .split("\n")
+    .filter((line) => line.startsWith("ETCD_"))
+    .join(" ");
+  await using learner = start(
+    inShell(
+      `${settings} exec etcd --data-dir=${here.folder}/learner --listen-peer-urls=${peerUrl} --listen-client-urls=${clientUrl} --advertise-client-urls=${clientUrl}`,
+    ),
+  );
+  await waitFor(() => learner.stderr().includes("serving client traffic"), { what: "the learner" });
+  // Each client begins with a random member.
+  for (let count = 0; count < 20; count++)
+    expect(await put(await here.open(`,127.0.0.1:${client.port}`), "/a")).toBeGreaterThan(0n);
+});
+
+etcdContract(etcdWithLogin);
 etcdUnderFaults();

@@ -33,6 +33,7 @@ test.concurrent("only certificates of its authority are served, from when they a
     expect(store.transaction(putting("/a"))).rejects.toMatchObject({
       code: expect.stringMatching(/^(store-unavailable|outcome-unknown)$/),
     }),
+    expect((await here.open()).get(["/a"])).rejects.toThrow("expects TLS, but --store has no ca="),
     expect(stranger.get(["/a"])).rejects.toMatchObject({
       code: "store-unavailable",
       message: expect.stringContaining("certificate"),

@@ -1,15 +1,13 @@
-// The rights that docs/store-rights.md gives to each user are enough for what it does, and keep it from what it must not do.
+// The rights that docs/cluster.md gives to each user are enough for what it does, and keep it from what it must not do.
 
-import { readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { expect, test } from "vitest";
 import { runHere } from "#test/cli/run-here.ts";
-import { type EtcdMember, administer, startEtcd } from "#test/kit/etcd-server.ts";
+import { startEtcd } from "#test/kit/etcd-server.ts";
 import { startRedis } from "#test/kit/redis-server.ts";
 import { type SmallCluster, smallCluster } from "#test/kit/small-cluster.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 
-const page = readFileSync(new URL("../../docs/store-rights.md", import.meta.url), "utf8");
 const REFUSED = { code: "store-refused" };
 
 /** Every command of a reader answers; whatever it would change is refused. */
@@ -29,8 +27,7 @@ test.concurrent("etcd", async () => {
   const password = `${folder.path}/password`;
   await writeFile(password, "secret\n");
   const as = (user: string) => `etcd://${member.address}?user=${user}&password-file=${password}`;
-  await grant(member, {
-    root: ["root"],
+  await grantRoles(member, {
     operator: ["cocoon-operator"],
     reader: ["cocoon-reader"],
     "node-7": ["cocoon-node", "cocoon-node-7"],
@@ -48,6 +45,22 @@ test.concurrent("etcd", async () => {
   );
   await expect(node.put("/config", {})).rejects.toMatchObject(REFUSED);
   await expectReader(as("reader"));
+
+  const reclaim = (verb: string, user: string) => runHere(["reclaim", verb, "--store", as(user)]);
+  const suspended = async () => (await readReclaim(operator.central)).brake.suspended;
+  await reclaim("pause", "operator");
+  expect((await readReclaim(operator.central)).brakeEntry?.value, "for older reclaimers").toContain(
+    "by hand",
+  );
+  expect(await reclaim("resume", "node-7")).toMatchObject({ code: 1 });
+  await node.put(node.central.keys.brake, {});
+  expect(await suspended()).toBe("by hand");
+  await reclaim("resume", "operator");
+  expect(await suspended()).toBe("");
+  await operator.put(node.central.keys.brake, { suspended: "by an older command" });
+  expect(await suspended()).toBe("by an older command");
+  await node.put(node.central.keys.disputes("node-8", "broker"), {});
+  await expect(node.put(node.central.keys.ended("node-7"))).rejects.toMatchObject(REFUSED);
 });
 
 test.concurrent("Redis", async () => {
@@ -55,8 +68,12 @@ test.concurrent("Redis", async () => {
   await using folder = await temporaryFolder();
   const password = `${folder.path}/password`;
   await writeFile(password, "PASSWORD\n");
-  for (const [, words = ""] of page.matchAll(/^redis-cli (ACL .*)$/gm))
-    expect(await redis.command(...words.replaceAll("'", "").split(" "))).toBe("OK");
+  expect(await withRedisCli(redis, ...printed("cluster.md", "Restrict access to Redis"))).toBe(
+    "OK\nOK\n",
+  );
+  expect(
+    await redis.command("ACL", "DRYRUN", "cocoon-reader", "CONFIG", "SET", "appendonly", "no"),
+  ).toContain("no permissions");
   const as = (user: string) =>
     `redis://127.0.0.1:${redis.port}?user=${user}&password-file=${password}`;
   const init = ["cluster", "init", "--parent", "10.1.0.0/16", "--store", as("cocoon-node")];
@@ -64,6 +81,9 @@ test.concurrent("Redis", async () => {
   await using node = await smallCluster(as("cocoon-node"));
   await joinAndLease(node);
   await expectReader(as("cocoon-reader"));
+  expect(JSON.parse(await withRedisCli(redis, ...printed("cluster.md", "Keys")))).toMatchObject({
+    parentCIDRs: ["10.1.0.0/16"],
+  });
 });
 
 async function joinAndLease(node: SmallCluster): Promise<void> {
@@ -71,25 +91,4 @@ async function joinAndLease(node: SmallCluster): Promise<void> {
   await node.lease("10.1.0.1", "node-7");
   await session.close();
   await node.join("node-7");
-}
-
-/** Makes the page's roles and these users with them; from then on everybody must log in. */
-async function grant(member: EtcdMember, users: Readonly<Record<string, readonly string[]>>) {
-  const base64 = (text: string): string => Buffer.from(text).toString("base64");
-  const behind = (text: string): string =>
-    text.slice(0, -1) + String.fromCharCode(text.charCodeAt(text.length - 1) + 1);
-  await administer(member, "auth/role/add", { name: "root" });
-  for (const [, name] of page.matchAll(/^etcdctl role add (\S+)/gm))
-    await administer(member, "auth/role/add", { name });
-  const granted = /^etcdctl role grant-permission (\S+) (\S+) (--prefix )?(\S+)/gm;
-  for (const [, name, type = "", prefix, key = ""] of page.matchAll(granted)) {
-    const range = prefix === undefined ? {} : { range_end: base64(behind(key)) };
-    const perm = { permType: type.toUpperCase(), key: base64(key), ...range };
-    await administer(member, "auth/role/grant", { name, perm });
-  }
-  for (const [name, roles] of Object.entries(users)) {
-    await administer(member, "auth/user/add", { name, password: "secret" });
-    for (const role of roles) await administer(member, "auth/user/grant", { user: name, role });
-  }
-  await administer(member, "auth/enable", {});
 }
