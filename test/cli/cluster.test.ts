@@ -126,8 +126,8 @@ describe("nodes", () => {
     expect(out).toBe(`NODE  STATUS    SUBNET         USED       LAG  VERSION  SEEN     EPOCH  ENIS
 n2    Suspect   10.1.102.0/24  17 of 253  2 s  1.2.3    3 h ago  1      -
 n3    Replaced  10.1.103.0/24  -          -    -        -        1      -
-n3    Ready     10.1.104.0/24  0 of 253   -    -        -        2      -
-n10   Ready     10.1.110.0/24  17 of 253  2 s  1.2.3    3 h ago  1      -
+n3    Ready     10.1.104.0/24  0 of 253   -    -        now      2      -
+n10   Ready     10.1.110.0/24  17 of 253  2 s  1.2.3    now      1      -
 `);
     expect(err).toBe(`warning: /cocoon-net/nodes/n4 makes no sense and is left out: it is no JSON
 warning: /cocoon-net/cidrs/nowhere makes no sense and is left out: it is no block's name
@@ -155,6 +155,7 @@ warning: /cocoon-net/cidrs/nowhere makes no sense and is left out: it is no bloc
     const { entries } = await cluster.central.store.range("/cocoon-net/", { limit: 1_000 });
     expect(entries.map(({ key }) => key.slice("/cocoon-net/".length))).toEqual([
       "config",
+      "ended/a",
       "guards/pools",
       "nodes/a",
       "pool/10.1.100.200",

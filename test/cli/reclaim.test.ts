@@ -7,7 +7,9 @@ import { runHere } from "./run-here.ts";
 let cluster: SmallCluster;
 beforeEach(async () => {
   cluster = await smallCluster();
-  await run("cluster init --parent 10.1.0.0/16 --reclaim automatic --threshold fence=900,alert=60");
+  await run(
+    "cluster init --parent 10.1.0.0/16 --reclaim automatic --threshold fence=15m,alert=60s",
+  );
 });
 afterEach(() => cluster[Symbol.asyncDispose]());
 
@@ -32,7 +34,7 @@ test("cluster edit changes what is named of the thresholds, and cluster show tel
   expect((await run("cluster show")).out).toMatch(/session=30 .*fence=900/);
   for (const wrong of ["fence", "fence=soon", "patience=3"])
     expect(await run(`cluster edit --threshold ${wrong}`)).toMatchObject({
-      err: expect.stringMatching(/names no time of a cluster\nnext: .*fence/),
+      err: expect.stringMatching(/is not a known threshold with a duration\nnext: .*fence/),
     });
 });
 
@@ -43,7 +45,7 @@ test("node drain asks the node and waits until it says so and is empty; --undo t
   await expect.poll(async () => (await stored("nodes/a")).drain).toBe(true);
   expect((await run("nodes")).out).toMatch(/a +Draining/);
   await cluster.put("/cocoon-net/nodes/a", { ...(await stored("nodes/a")), closed: "drained" });
-  expect((await run("node show a")).out).toMatch(/in use +1 addresses[^]*away +drained/);
+  expect((await run("node show a")).out).toMatch(/in use +1 addresses[^]*addresses +no: drained/);
   await cluster.put("/cocoon-net/pool/10.1.100.7");
   expect(await drained).toMatchObject({ code: 0, err: expect.stringContaining("done: nobody") });
   expect(await run("node drain a --undo")).toMatchObject({ code: 0 });

@@ -66,7 +66,8 @@ test("neither a page, nor one node's addresses, nor one address, nor a node that
     fence: { key: "fence", is: "absent" },
   } as const;
   const [, ofMirror] = await counted(cluster.central, (central) => mirror.flush(central, member));
-  expect(ofMirror).toEqual({ calls: 16, entries: 16 * LEASES });
+  // The records of its network and gateway addresses lie outside the pool, and are read again to be removed.
+  expect(ofMirror).toEqual({ calls: 17, entries: 16 * LEASES + 2 });
 });
 
 /** What `work` asks of the store, and how many entries it gets. */

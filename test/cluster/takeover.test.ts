@@ -86,7 +86,7 @@ test("one that cannot be a member is refused before anything is taken", async ()
   await using undo = new AsyncDisposableStack();
   const { cluster, asked, take } = await site(undo);
   await joinAs(cluster, { node: "new", subnet: "10.1.9.0/24" });
-  await expect(take()).rejects.toThrow("another machine lives as node new");
+  await expect(take()).rejects.toThrow("another machine is registered as node new");
   expect(asked).toEqual([]);
   expect(await blocksOf(cluster)).toContainEqual(["old", "Suspect", SUBNET]);
 });
