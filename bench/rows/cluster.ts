@@ -1,6 +1,7 @@
 // What an idle cluster costs its etcd.
 
 import { setTimeout as delay } from "node:timers/promises";
+import { type Millis, SECOND } from "#core/time.ts";
 import { NODES, startFleet } from "#bench/fleet.ts";
 import { OURS, type Row, type Subject, atMost } from "#bench/row.ts";
 

@@ -2,7 +2,10 @@
 
 import { rm, writeFile } from "node:fs/promises";
 import { expect, test } from "vitest";
+import { DIST, startBroker } from "#test/kit/broker-process.ts";
+import { centralServers } from "#test/kit/central-server.ts";
 import { idleNode, poolFile } from "#test/kit/serving-node.ts";
+import { inShell, printed } from "#test/stores/printed-commands.ts";
 
 test("a cluster is created and inspected, and a dead node is replaced and removed", async () => {
   await using idle = await idleNode({

@@ -2,13 +2,19 @@
 // by Go.
 
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { parseEtcdAddress } from "#cluster/stores/etcd/address.ts";
 import { inspectEtcdStore } from "#cluster/stores/etcd/inspect.ts";
-import { run } from "#test/kit/process.ts";
+import { put } from "#test/kit/central-client.ts";
+import { CONFIG } from "#test/kit/central-store.ts";
+import { run, start } from "#test/kit/process.ts";
+import { reservePort } from "#test/kit/reserved-port.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
-import { etcdContract, etcdUnderFaults } from "#test/stores/etcd-contract.ts";
+import { etcdContract, etcdUnderFaults, etcdWithLogin } from "#test/stores/etcd-contract.ts";
 import { etcdWorld } from "#test/stores/etcd-world.ts";
+import { memberSite } from "#test/stores/member-site.ts";
+import { inShell, withEtcdctl } from "#test/stores/printed-commands.ts";
 
 /** On two busy processors, with nothing fetched yet. */
 const BUILD_LIMIT_MS = 1_800_000;

@@ -1,6 +1,7 @@
 // What a real etcd, of whichever release is first on PATH, has to keep: the contract of all backends, and what holds under faults.
 
 import { randomUUID } from "node:crypto";
+import { writeFile } from "node:fs/promises";
 import { afterAll, beforeAll } from "vitest";
 import { systemClock } from "#service/system-clock.ts";
 import { parseEtcdAddress } from "#cluster/stores/etcd/address.ts";
@@ -9,6 +10,8 @@ import { centralStoreContract } from "#test/contract/central-store.ts";
 import { type MortalStore, storeUnderFaults } from "#test/contract/store-under-faults.ts";
 import { onlyLate } from "#test/kit/central-client.ts";
 import { type EtcdServer, startEtcd } from "#test/kit/etcd-server.ts";
+import { temporaryFolder } from "#test/kit/temporary-folder.ts";
+import { grantRoles, withEtcdctl } from "./printed-commands.ts";
 
 /** An etcd whose tokens expire after seconds, even while they are used. `query` logs in with the manual's operator role. */
 export async function etcdWithLogin() {

@@ -1,6 +1,9 @@
 // Runs the commands of a manual page through a shell, as printed.
 
 import { readFileSync } from "node:fs";
+import type { EtcdMember } from "#test/kit/etcd-server.ts";
+import { run } from "#test/kit/process.ts";
+import type { RedisServer } from "#test/kit/redis-server.ts";
 
 /** The shell blocks of one section. */
 export function printed(page: string, heading: string): readonly string[] {

@@ -3,6 +3,16 @@
 import { once } from "node:events";
 import { createServer } from "node:tls";
 import { expect, test as plain } from "vitest";
+import { type StoreUsage, isFilling, judgeUsage } from "#cluster/store-usage.ts";
+import { keepMarks } from "#cluster/stores/etcd/marks.ts";
+import { parseRedisAddress } from "#cluster/stores/redis/address.ts";
+import { inspectRedisStore } from "#cluster/stores/redis/inspect.ts";
+import { runHere } from "#test/cli/run-here.ts";
+import { startRedis } from "#test/kit/redis-server.ts";
+import { reservePort } from "#test/kit/reserved-port.ts";
+import { etcdWorld } from "./etcd-world.ts";
+import { memberSite } from "./member-site.ts";
+import { printed, withEtcdctl } from "./printed-commands.ts";
 
 const test = plain.concurrent;
 const check = (address: string) => runHere(["store", "check", "--store", address]);

@@ -2,11 +2,13 @@
 
 import { writeFile } from "node:fs/promises";
 import { expect, test } from "vitest";
+import { readReclaim } from "#cluster/reclaim/reclaim-view.ts";
 import { runHere } from "#test/cli/run-here.ts";
 import { startEtcd } from "#test/kit/etcd-server.ts";
 import { startRedis } from "#test/kit/redis-server.ts";
 import { type SmallCluster, smallCluster } from "#test/kit/small-cluster.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
+import { grantRoles, printed, withRedisCli } from "./printed-commands.ts";
 
 const REFUSED = { code: "store-refused" };
 

@@ -1,8 +1,20 @@
 // What operators and clouds do to a cluster at peace. Each event returns what went wrong, beside what the rules find.
 
 import { setTimeout as delay } from "node:timers/promises";
+import { ipFromNumber } from "#core/address/address.ts";
+import { parsePrefix, prefixLast } from "#core/address/prefix.ts";
+import { SECOND } from "#core/time.ts";
+import { setDrain } from "#cluster/drain-node.ts";
+import { seeAddress } from "#cluster/moves/move-view.ts";
+import { moveBetween } from "#cluster/moves/new-move.ts";
+import { readAll } from "#cluster/read-all.ts";
+import { readNodes } from "#cluster/read-nodes.ts";
+import { pauseReclaim, resumeReclaim } from "#cluster/reclaim/pause.ts";
+import { settle } from "#cluster/settle.ts";
+import { type KeyChange, MAX_OPERATIONS } from "#cluster/store.ts";
+import { waitFor } from "#test/kit/wait-for.ts";
 import type { Everyday, Step } from "./plan.ts";
-import { statusOf } from "./peace.ts";
+import { leasesOf, statusOf } from "./peace.ts";
 import type { Node, World } from "./world.ts";
 
 /** Counted, not timed: a busy machine may stand still. Together they are far less than a node's periodic audit. */

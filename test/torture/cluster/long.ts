@@ -11,7 +11,17 @@ import { DIST } from "#test/kit/broker-process.ts";
 import { episodeSeed, randomFrom } from "#test/torture/random.ts";
 import { shrink } from "#test/torture/shrink.ts";
 import { FAILURE, type Plan, keepFailure, tryRound } from "./failure.ts";
-import { GAP, type Step, type Trouble, kinds, makePlan, resets, roundsOf } from "./plan.ts";
+import {
+  GAP,
+  type Step,
+  type Trouble,
+  everydaySteps,
+  isEveryday,
+  kinds,
+  makePlan,
+  resets,
+  roundsOf,
+} from "./plan.ts";
 import { storeName } from "./store-choice.ts";
 import { countsOf, deedsIn, noteRound, readRounds, sumOf, tableOf } from "./tally.ts";
 import { NODES, World } from "./world.ts";

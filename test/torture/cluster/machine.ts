@@ -1,7 +1,7 @@
 // A machine of the cluster: an instance of the cloud with a broker on it, which dies, stands still, starts again, or is made anew.
 
 import { randomUUID } from "node:crypto";
-import { rm, writeFile } from "node:fs/promises";
+import { cp, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { HOUR, SECOND } from "#core/time.ts";
 import { type PoolFile, readPoolFile } from "#state/pool-file.ts";

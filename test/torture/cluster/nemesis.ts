@@ -7,7 +7,7 @@ import { ipOf } from "#test/demo/gke-site.ts";
 import { start } from "#test/kit/process.ts";
 import type { Machine } from "./machine.ts";
 import type { Place } from "./members.ts";
-import type { Step } from "./plan.ts";
+import { type Step, isEveryday } from "./plan.ts";
 import type { Node, World } from "./world.ts";
 
 /** Clocks are set by less than this, in seconds. */

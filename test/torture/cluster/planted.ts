@@ -1,7 +1,7 @@
 // Bugs to plant in a cluster, one at a time: each is a small change of the source that a careless hand could have made.
 
 import { type Planted, edit } from "#test/torture/planted.ts";
-import type { Trouble } from "./plan.ts";
+import type { Trouble, Everyday } from "./plan.ts";
 
 export interface PlantedInCluster extends Planted {
   /** What brings it out, where that is rare among all other troubles: these alone, with time for what they set going. */

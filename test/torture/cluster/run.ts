@@ -5,9 +5,10 @@ import { resumeReclaim } from "#cluster/reclaim/pause.ts";
 import { readBrake } from "#cluster/reclaim/saga-record.ts";
 import { SECOND } from "#core/time.ts";
 import { passDay } from "./calm.ts";
+import { HELD, everyday } from "./everyday.ts";
 import { carryOut } from "./nemesis.ts";
 import { compareBooks, makePeace } from "./peace.ts";
-import type { Step } from "./plan.ts";
+import { type Step, isEveryday } from "./plan.ts";
 import { violationsOf } from "./rules.ts";
 import type { World } from "./world.ts";
 
