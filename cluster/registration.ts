@@ -250,7 +250,11 @@ async function look(store: Store, keys: Keys, { node, serves }: Applicant): Prom
 }
 
 /** A node that is switched off cannot restore the key of its block. Its subnet stays taken while either key is there. */
-async function subnetsOfOthers(store: Store, keys: Keys, node: string): Promise<readonly Block[]> {
+export async function subnetsOfOthers(
+  store: Store,
+  keys: Keys,
+  node: string,
+): Promise<readonly Block[]> {
   return (await readNamed(store, keys.subnets(), MAX_BLOCKS)).flatMap(({ name, value }) => {
     const prefix = parsePrefix(value);
     return prefix === undefined || name === node ? [] : [{ prefix, node: name, epoch: 0 }];

@@ -15,7 +15,12 @@ import type { CentralStore } from "#cluster/central-store.ts";
 import { readWithin } from "#cluster/read-addresses.ts";
 import { type ClusterConfig, readClusterConfig } from "#cluster/records.ts";
 import { awaitRecovery } from "#cluster/recovery.ts";
-import { type KnownBlock, type Member, readBlocks } from "#cluster/registration.ts";
+import {
+  type KnownBlock,
+  type Member,
+  readBlocks,
+  subnetsOfOthers,
+} from "#cluster/registration.ts";
 import { setAside } from "#cluster/set-aside.ts";
 import { settle } from "#cluster/settle.ts";
 import { type KeyChange, MAX_OPERATIONS } from "#cluster/store.ts";
@@ -51,7 +56,7 @@ export function reserveNamed(
   member: NamedMember,
   block: Prefix,
 ): Promise<readonly Prefix[]> {
-  return take(central, member, ({ parents, prefixLength, reserved }, blocks) => {
+  return takeFree(central, member, ({ parents, prefixLength, reserved }, blocks) => {
     const other = blocks.find(({ prefix }) => overlaps(prefix, block));
     const fits =
       block.length === prefixLength &&
@@ -69,13 +74,12 @@ export function reserveNamed(
 }
 
 /** So many free blocks of the cluster's size, or fewer. Throws `pool-exhausted` when there is none. */
-export async function reserveBlocks(
+export function reserveBlocks(
   central: CentralStore,
   member: NamedMember,
   count: number,
 ): Promise<readonly Prefix[]> {
-  await awaitRecovery(central.store, central.keys);
-  return take(central, member, (config, blocks) => {
+  return takeFree(central, member, (config, blocks) => {
     const taken = blocks.map(({ prefix }) => prefix);
     const found: Prefix[] = [];
     for (let number = 0; number < count; number++) {
@@ -110,6 +114,18 @@ export async function restoreBlocks(
     }
     return had.filter((prefix) => !blocks.some((block) => overlaps(block.prefix, prefix)));
   });
+}
+
+/** For blocks that the node does not hold yet. Other nodes may hold some whose keys the store has lost. */
+async function takeFree(
+  central: CentralStore,
+  member: NamedMember,
+  choose: (config: ClusterConfig, blocks: readonly Block[]) => readonly Prefix[],
+): Promise<readonly Prefix[]> {
+  const { store, keys } = central;
+  await awaitRecovery(store, keys);
+  const subnets = await subnetsOfOthers(store, keys, member.node);
+  return take(central, member, (config, blocks) => choose(config, [...blocks, ...subnets]));
 }
 
 async function take(
