@@ -59,7 +59,7 @@ export const settings = {
     fallback:
       "that of pool.json, else 140 for init, 253 for adopt, the whole subnet for adopt --platform local",
     meaning:
-      "How many addresses of the subnet the node may give away; auto: as many as it needs, with further blocks of the cluster on GKE (docs/growth.md).",
+      "How many addresses of the subnet the node may give away; auto: as many as it needs, with further blocks of the cluster on GKE (docs/cluster.md).",
     usedBy: provisioning,
   }),
   gateway: setting("text", "gateway", z.optional(ipAddress), {
@@ -197,7 +197,7 @@ export const settings = {
   movable: setting("switch", "movable", offByDefault, {
     fallback: "that of pool.json, else false",
     meaning:
-      "Makes each address an alias range of its own, at most 150 an interface, so that it can move to another node (GKE; docs/moves.md).",
+      "Makes each address an alias range of its own, at most 150 an interface, so that it can move to another node (GKE; docs/cluster.md).",
     usedBy: ["init", "takeover"],
   }),
   includeUntagged: setting("switch", "include-untagged", offByDefault, {

@@ -64,7 +64,7 @@ export async function directInit(
     throw failure(
       "unsupported-platform",
       `on ${platform} --pool-size auto is for members of a cluster: further blocks are the cluster's`,
-      "name the cluster's store with --store, or give a number (docs/growth.md)",
+      "name the cluster's store with --store, or give a number (docs/cluster.md)",
     );
   // Before the first step in the cloud, which would else be made for a block of another node.
   const place = existing === undefined ? inCluster : undefined;

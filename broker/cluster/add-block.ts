@@ -17,7 +17,7 @@ import type { PoolFile } from "#state/pool-file.ts";
 import { MOST_BLOCKS } from "./block-supply.ts";
 import type { Grower } from "./grower.ts";
 import type { ClusterPart } from "./join-cluster.ts";
-import type { Joined } from "./membership.ts";
+import type { Joined } from "./member-reconciler.ts";
 import { howToEnlarge, parseBlock, refuseOverlap } from "./new-block.ts";
 import type { GrowingNode } from "./node-grower.ts";
 import { poolRecord } from "./pool-record.ts";

@@ -12,7 +12,8 @@ export function checkBooks({ books, nonsense }: View): readonly StoreFinding[] {
     check: key,
     state: "problem",
     detail: `the entry makes no sense: ${fault}`,
-    remedy: "correct it in the store, or delete it when nobody uses what it holds (docs/store.md)",
+    remedy:
+      "correct it in the store, or delete it when nobody uses what it holds (docs/cluster.md)",
   }));
   const wrong = differences(books).map(({ what, wrong: detail, remedy }): StoreFinding => ({
     check: what,

@@ -152,7 +152,7 @@ export class Follower implements AsyncDisposable {
     const { keys } = this.#central;
     this.#trouble(
       new BrokerError("store-refused", `${keys.shown(this.#key(key))} makes no sense: ${fault}`, {
-        hint: "correct it, or delete it when nobody needs it (docs/store.md says what belongs there)",
+        hint: "correct it, or delete it when nobody needs it (docs/cluster.md says what belongs there)",
       }),
     );
   }

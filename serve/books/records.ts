@@ -1,4 +1,4 @@
-// Objects as the store has them: JSON that people read too, one entry for each (docs/store.md).
+// Objects as the store has them: JSON that people read too, one entry for each (docs/cluster.md).
 
 import * as z from "zod/mini";
 import type { Read } from "#cluster/records.ts";
