@@ -18,6 +18,7 @@ export async function leasedAddresses(
   const leased = new Set<Ip>();
   for (const record of ledger.records)
     if (record.kind === "lease" && record.lease.state === "leased") leased.add(record.lease.ip);
+    else if (record.kind === "reservation") leased.add(record.reservation.ip);
   if (ledger.condition !== "missing") return leased;
   // The Go version keeps its leases in leases.json alone.
   const bytes = await readBytes(leaseFile, MAX_LEASE_FILE_BYTES);
