@@ -34,6 +34,8 @@ interface PendingBinding {
 
 export interface OfferRequest extends GuestFacts, Pick<BindRequest, "mac" | "guest"> {
   readonly requested?: Ip;
+  /** A full pool is no event yet, because the caller tries to make room. */
+  readonly willRetry?: boolean;
 }
 export type OfferAnswer =
   | { readonly kind: "offer"; readonly ip: Ip }
@@ -53,13 +55,12 @@ export function createGuests({ leasing, pool, closed, emit }: GuestsOptions) {
   const declines = new Map<Mac, number[]>();
   const bindings = new Map<string, PendingBinding>();
   return {
-    /** `isFinal`: the guest goes without an address if the pool is full, which is an event. */
-    offer(request: OfferRequest, isFinal = true): OfferAnswer {
+    offer(request: OfferRequest): OfferAnswer {
       const { mac, requested } = request;
       if (closed(mac) !== undefined && addressOfGuest(ledger, pool, mac) === undefined)
         return { kind: "closed" };
       const outcome = offerAddress(ledger, pool, mac, requested, leasing.moment().now, request);
-      if (outcome.kind === "exhausted" && isFinal)
+      if (outcome.kind === "exhausted" && request.willRetry !== true)
         emit({ event: "pool.exhausted", pool: pool.name, mac, ...nameOfRequest(request) });
       else if (outcome.kind === "offer" && outcome.shortened)
         emit({ event: "cooling.shortened", ip: outcome.ip, pool: pool.name });

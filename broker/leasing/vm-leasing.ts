@@ -141,7 +141,7 @@ export function createVmLeasing({ leasing, pool, closed, guests }: VmLeasingOpti
     let room =
       makingRoom.get(mac) ?? reuse.freeReserved({ owner: { kind: "guest", mac }, mac, cocoon });
     if (room === undefined) {
-      const answer = guests.offer(request, false);
+      const answer = guests.offer({ willRetry: true, ...request });
       if (answer.kind !== "exhausted") return answer;
       if (additional === true || reuse.candidate(pool) === undefined) return guests.offer(request);
       room = reuse.reuseOne(pool);
