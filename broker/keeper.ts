@@ -82,7 +82,8 @@ export function createKeeper(options: KeeperOptions, timer = processTimer): Keep
   return {
     name,
     touch() {
-      if (!touched.signal.aborted) touched.abort();
+      // Without a reason, Node builds an exception with a stack trace for each touch.
+      if (!touched.signal.aborted) touched.abort("touched");
     },
     begin: async (signal) => void (await attempt(signal)),
     async run(signal) {

@@ -29,6 +29,9 @@ export interface WatchOptions {
   readonly receiveBuffer?: number;
 }
 
+/** The last notification of each bridge, by index. The kernel repeats it whenever a port joins or leaves. */
+type BridgeStates = Map<number, string>;
+
 /** Changes within this time are told together. */
 export const GATHER_MS = 100;
 /** Notifications read in one turn; the rest waits in the kernel. */
@@ -53,6 +56,7 @@ export function openWatch({ ownPort, onChange, trouble, ...options }: WatchOptio
     (unbound) => ignoreOwnChanges(unbound, ownPort),
   );
   const buffer = Buffer.alloc(DATAGRAM_BYTES);
+  const bridges: BridgeStates = new Map();
   let gathering: NodeJS.Timeout | undefined;
   const gather = () => void (gathering ??= setTimeout(tell, GATHER_MS).unref());
   const input = signalInput(socket, gather);
@@ -60,7 +64,8 @@ export function openWatch({ ownPort, onChange, trouble, ...options }: WatchOptio
     gathering = undefined;
     input.arm();
     try {
-      const { kinds, lost, more } = drain(socket, buffer);
+      const { kinds, lost, more } = drain(socket, buffer, bridges);
+      if (lost) bridges.clear();
       if (more) gather();
       if (lost || kinds.size > 0) onChange({ kinds, lost });
     } catch (thrown) {
@@ -77,7 +82,11 @@ export function openWatch({ ownPort, onChange, trouble, ...options }: WatchOptio
   };
 }
 
-function drain(socket: number, buffer: Buffer): KernelChange & { readonly more: boolean } {
+function drain(
+  socket: number,
+  buffer: Buffer,
+  bridges: BridgeStates,
+): KernelChange & { readonly more: boolean } {
   const kinds = new Set<ChangeKind>();
   let lost = false;
   for (let count = 0; count < READ_LIMIT; count++) {
@@ -86,18 +95,18 @@ function drain(socket: number, buffer: Buffer): KernelChange & { readonly more: 
     if (length === "lost") lost = true;
     else
       for (const message of readMessages(buffer.subarray(0, length))) {
-        const kind = kindOf(message);
+        const kind = kindOf(message, bridges);
         if (kind !== undefined) kinds.add(kind);
       }
   }
   return { kinds, lost, more: true };
 }
 
-function kindOf(message: Message): ChangeKind | undefined {
+function kindOf(message: Message, bridges: BridgeStates): ChangeKind | undefined {
   switch (message.type) {
     case messageType.newLink:
     case messageType.deleteLink:
-      return linkKind(message);
+      return linkKind(message, bridges);
     case messageType.newAddress:
     case messageType.deleteAddress:
       return isLinkScoped(message, 8) ? undefined : "address";
@@ -115,11 +124,18 @@ function kindOf(message: Message): ChangeKind | undefined {
   }
 }
 
-function linkKind(message: Message): ChangeKind | undefined {
+function linkKind(message: Message, bridges: BridgeStates): ChangeKind | undefined {
   // The settings and state of a bridge port.
   if (message.body[0] === AF_BRIDGE) return undefined;
   const link = readLink({ ...message, type: messageType.newLink });
   if (link?.kind === "tun") return undefined;
+  if (link?.kind === "bridge") {
+    const before = bridges.get(link.index);
+    const flags = message.body.readUInt32LE(8);
+    if (message.type === messageType.deleteLink) bridges.delete(link.index);
+    else bridges.set(link.index, JSON.stringify([link, flags]));
+    if (before !== undefined && before === bridges.get(link.index)) return undefined;
+  }
   // The bridge plugin's veths have no master when they are created and deleted.
   const isPort =
     link?.kind === "veth" && (link.master !== undefined || link.name.startsWith("veth"));
