@@ -17,6 +17,8 @@ import type { Moves } from "./moves.ts";
 const SETTLE: Millis = SECOND;
 /** Changes of the node's own keys within this time share a pass. */
 const SETTLE_KEYS: Millis = 100;
+/** A busy node's statistics wait for a pass that is due within this time. */
+const SOON: Millis = 5 * SECOND;
 /** Between two reads when nothing has changed, on average. A field that is deleted in Redis by hand causes no event. */
 const AUDIT: Millis = 5 * MINUTE;
 
@@ -90,7 +92,7 @@ export function createLoops(
         copied = member;
       }
       options.follower?.look(central, AbortSignal.any([signal, ended]));
-      if (reconciled !== localState()) reconcileSoon();
+      if (!pass.isDueWithin(SOON) && reconciled !== localState()) reconcileSoon();
       try {
         await options.mirror.flush(central, member);
         return await moves.runIfDue(() => options.moves.look(central, member));
@@ -142,6 +144,7 @@ export function createLoops(
 /** Work that reads the store, inside a loop that also wakes for local reasons. */
 interface Schedule {
   request(): void;
+  isDueWithin(time: Millis): boolean;
   /** `work` returns when it is due again, if it is. Resolves with the time until the loop's next look. */
   runIfDue(work: () => Promise<Millis | undefined>): Promise<Millis>;
 }
@@ -150,6 +153,7 @@ function createSchedule(rest: () => Millis): Schedule {
   let dueAt = 0;
   return {
     request: () => void (dueAt = 0),
+    isDueWithin: (time) => dueAt <= performance.now() + time,
     async runIfDue(work) {
       if (performance.now() >= dueAt) {
         dueAt = Infinity;

@@ -24,7 +24,9 @@ export function checkHistory(history: History, keys = new Keys()): void {
     if (event.kind === "observed") watches.get(event.to)?.push(event.observation);
     else if ("to" in event) checkAnswer(event, versions, moments);
   }
-  for (const [call, observations] of watches) checkWatch(call, observations, versions);
+  const nodes = new Set(history.flatMap(({ kind, client }) => (kind === "joined" ? client : [])));
+  for (const [call, observations] of watches)
+    checkWatch(call, observations, versions, nodes.has(call.client));
   checkCluster(history, versions, keys);
 }
 
@@ -111,6 +113,8 @@ function checkWatch(
   call: Call,
   observations: readonly Observation[],
   versions: readonly Version[],
+  /** A node's watch ends with the node, before the last change. */
+  endsEarly: boolean,
 ): void {
   if (call.kind !== "watch") return;
   const { prefix, from } = call;
@@ -126,7 +130,7 @@ function checkWatch(
     seen.push(...one.changes);
   }
   const expected = versions
-    .filter(({ revision }) => revision > from)
+    .filter(({ revision }) => revision > from && (!endsEarly || revision <= before))
     .flatMap(({ changes }) => changes.filter(({ key }) => key.startsWith(prefix)).toSorted(byKey));
   // Within a revision they have no order.
   const inOrder = seen.every(({ revision }, at) => revision >= (seen[at - 1]?.revision ?? 0n));
