@@ -145,7 +145,7 @@ function open(
       : requestByTls(place.server, { ...options, ...pinnedTo(place.ca) });
     request.once("response", resolve);
     request.once("timeout", () =>
-      request.destroy(new Error(`it has said nothing for ${patience / 1_000} s`)),
+      request.destroy(new Error(`no data arrived for ${patience / 1_000} s`)),
     );
     request.once("error", reject);
     request.end(body?.text);

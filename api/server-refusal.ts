@@ -25,7 +25,7 @@ const CORRECT_IT: Meaning = {
 };
 const IN_USE: Meaning = {
   code: "object-in-use",
-  hint: "delete what stands in the way, or look at the object again and repeat",
+  hint: "delete the conflicting objects first, or read the object again and retry",
 };
 const NOT_NOW: Meaning = {
   code: "store-unavailable",
@@ -36,12 +36,12 @@ const meanings: Readonly<Record<number, Meaning>> = {
   400: CORRECT_IT,
   401: {
     code: "permission-denied",
-    hint: "name the file of a token that the server knows with --token-file",
+    hint: "pass a valid token with --token-file",
   },
   403: { code: "permission-denied", hint: "use another pool, or ask an operator for the right" },
   404: {
     code: "unknown-object",
-    hint: "`cocoon-net get <kind> --all-namespaces` lists what there is",
+    hint: "`cocoon-net get <kind> --all-namespaces` lists the existing objects",
   },
   405: IN_USE,
   409: IN_USE,
@@ -55,7 +55,7 @@ const meanings: Readonly<Record<number, Meaning>> = {
   504: NOT_NOW,
   507: {
     code: "pool-exhausted",
-    hint: "release a claim that nobody needs (`cocoon-net claims`), or ask for a smaller block or another pool",
+    hint: "release an unused claim (`cocoon-net claims`), or ask for a smaller block or another pool",
   },
 };
 

@@ -25,14 +25,14 @@ export function unanswered(server: string, thrown: unknown): BrokerError {
       "not-ready",
       code === "ENOENT"
         ? `no server of pools and claims runs here: there is no ${server}`
-        : `nobody serves at ${server}: ${cause.message}`,
+        : `no server answers at ${server}: ${cause.message}`,
       {
         hint: "start it with `systemctl start cocoon-net-serve` or `cocoon-net serve`, or name another with --server",
         cause,
       },
     );
   return new BrokerError("outcome-unknown", `${server} gave no answer: ${cause.message}`, {
-    hint: "what was asked for may have been done: look with `cocoon-net get`, then repeat",
+    hint: "the request may have succeeded: check with `cocoon-net get`, then repeat",
     cause,
   });
 }

@@ -4,6 +4,7 @@ import { hostname } from "node:os";
 import { join } from "node:path";
 import { OPERATOR_TOKEN_FILE } from "#api/server-files.ts";
 import { sendDatagram } from "#service/datagram.ts";
+import { limitHeap } from "#service/heap-limits.ts";
 import { systemClock } from "#service/system-clock.ts";
 import { openNotifier } from "#service/systemd.ts";
 import { lineStyle, openLog } from "#service/log.ts";
@@ -33,6 +34,7 @@ export async function startServer(config: Config): Promise<Access> {
   const web = webListenerOf(config);
   await using opening = new AsyncDisposableStack();
   const notifier = opening.adopt(openNotifier(sendDatagram, log), (told) => told.close());
+  opening.use(limitHeap());
   notifier.status("reading the store");
   const surroundings = { clock: systemClock, trouble };
   const central = await openCentralStore(config.serveStore, surroundings);

@@ -66,7 +66,7 @@ export async function restoreStore(
   if (!(await confirm(context, command, plan, folder))) return;
   const tell = (text: string): void => context.terminal.err(`${text}\n`);
   const aside = await copies.replaceStore(folder, copy, ({ message }) => tell(message));
-  if (aside !== undefined) tell(`the store before is kept as ${aside}`);
+  if (aside !== undefined) tell(`the previous store is kept as ${aside}`);
 }
 
 interface Plan {

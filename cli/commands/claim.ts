@@ -9,15 +9,18 @@ import { addSettings } from "#cli/setting-options.ts";
 
 export function claimCommand(context: Context): Command {
   const command = new Command("claim")
-    .description("take an address or a block from a pool")
+    .description("allocate an address or a block from a pool")
     .argument("<pool>", "the pool's name")
     .addOption(
-      new Option("--length <number>", "the prefix length of the block; none: a single address")
+      new Option(
+        "--length <number>",
+        "the prefix length of the block; optional for an address pool",
+      )
         .argParser(lengthOf)
         .conflicts("address"),
     )
     .addOption(new Option("--address <ip>", "this address, or this block in CIDR notation"))
-    .addOption(new Option("--name <name>", "the claim's name; none: the server makes one"))
+    .addOption(new Option("--name <name>", "the claim's name (default: generated)"))
     .addOption(namespaceOption())
     .addOption(outputOption());
   addSettings(command, "claim").addHelpText(
@@ -32,7 +35,7 @@ export function claimCommand(context: Context): Command {
 
 export function releaseCommand(context: Context): Command {
   const command = new Command("release")
-    .description("give back what claims have taken")
+    .description("delete claims and release their addresses")
     .argument("<claim...>", "the claims' names")
     .addOption(namespaceOption())
     .addOption(new Option("--dry-run", "say what would be released, change nothing"))

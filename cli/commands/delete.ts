@@ -8,16 +8,16 @@ import { addSettings } from "#cli/setting-options.ts";
 
 export function deleteCommand(context: Context): Command {
   const command = new Command("delete")
-    .description("delete pools and claims by name, or all that manifests name")
+    .description("delete pools and claims by name or from manifests")
     .addArgument(kindArgument("[kind]"))
     .argument("[name...]", "the objects' names")
-    .addOption(manifestsOption("all that is in these manifests, the last first"))
+    .addOption(manifestsOption("delete the objects in these manifests"))
     .addOption(namespaceOption())
-    .addOption(new Option("--dry-run", "the server decides all, and changes nothing"))
+    .addOption(new Option("--dry-run", "validate on the server without changing anything"))
     .addOption(outputOption());
   addSettings(command, "delete").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net delete ippool region-1 region-2\n  cocoon-net delete -f pools.yaml --dry-run\n\nA pool stays while anybody has addresses of it.",
+    "\nExamples:\n  cocoon-net delete ippool region-1 region-2\n  cocoon-net delete -f pools.yaml --dry-run\n\nClaims are deleted before their pools, and child pools before their parents. A pool with allocations cannot be deleted.",
   );
   return command.action(async (kind: string | undefined, names: readonly string[]) => {
     const { deleteObjects } = (await import("#cli/cluster/work.ts")).clusterWork.pools;

@@ -17,7 +17,7 @@ export function getCommand(context: Context): Command {
     .addArgument(kindArgument("<kind>"))
     .argument("[name]", "one of them")
     .addOption(namespaceOption())
-    .addOption(new Option("-A, --all-namespaces", "those of every namespace"))
+    .addOption(new Option("-A, --all-namespaces", "list objects in all namespaces"))
     .addOption(selectorOption())
     .addOption(watchOption())
     .addOption(outputOption());
@@ -33,7 +33,7 @@ export function getCommand(context: Context): Command {
 
 export function describeCommand(context: Context): Command {
   const command = new Command("describe")
-    .description("show one object with all that is known of it, and who has addresses of a pool")
+    .description("show one object in detail; for a pool, also its allocations")
     .addArgument(kindArgument("<kind>"))
     .argument("<name>", "the object's name")
     .addOption(namespaceOption());

@@ -8,7 +8,7 @@ import { addSettings } from "#cli/setting-options.ts";
 
 export function poolsCommand(context: Context): Command {
   return new Command("pools")
-    .description("list the pools, see them as a tree, or check their books")
+    .description("list pools, show them as a tree, or check their consistency")
     .helpCommand(false)
     .addHelpText("after", "\nExamples:\n  cocoon-net pools\n  cocoon-net pools tree")
     .addCommand(listCommand(context), { isDefault: true })
@@ -18,7 +18,7 @@ export function poolsCommand(context: Context): Command {
 
 function listCommand(context: Context): Command {
   const command = new Command("list")
-    .description("list the pools with what is free in each; also without the word list")
+    .description("list pools and their free space (the default)")
     .addOption(selectorOption())
     .addOption(watchOption())
     .addOption(outputOption());
@@ -34,7 +34,7 @@ function listCommand(context: Context): Command {
 
 function treeCommand(context: Context): Command {
   const command = new Command("tree")
-    .description("show every pool below its parent, with how much of it is taken")
+    .description("show every pool below its parent, with its utilization")
     .addOption(outputOption());
   addSettings(command, "pools").addHelpText(
     "after",
@@ -48,11 +48,11 @@ function treeCommand(context: Context): Command {
 
 function checkCommand(context: Context): Command {
   const command = new Command("check")
-    .description("compare the pools' books with the claims and allocations there are")
+    .description("check that pools, claims and allocations are consistent")
     .addOption(outputOption());
   addSettings(command, "pools").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net pools check\n\nEnds with 7 when there is a problem; warnings alone end with 0.",
+    "\nExamples:\n  cocoon-net pools check\n\nExits with 7 if there is a problem, and with 0 if there are only warnings.",
   );
   return command.action(async () => {
     const { checkBooks } = (await import("#cli/cluster/work.ts")).clusterWork.pools;
@@ -61,10 +61,10 @@ function checkCommand(context: Context): Command {
 }
 
 export const claimsCommand = (context: Context): Command =>
-  shortList(context, "claims", "list the claims of all namespaces, with what each got");
+  shortList(context, "claims", "list the claims of all namespaces, with their addresses");
 
 export const allocationsCommand = (context: Context): Command =>
-  shortList(context, "allocations", "list all that is taken from pools, and by which claim");
+  shortList(context, "allocations", "list the allocated blocks of all pools");
 
 function shortList(context: Context, name: "claims" | "allocations", meaning: string): Command {
   const command = new Command(name)

@@ -23,7 +23,7 @@ function textOf(flag: string, path: string): string {
   try {
     const text = readBoundedSync(path, MAX_BYTES)?.trim() ?? "";
     if (text !== "") return text;
-    throw new Error("there is nothing in it");
+    throw new Error("the file is empty");
   } catch (thrown) {
     throw new BrokerError("invalid-config", `${path} cannot be used: ${asError(thrown).message}`, {
       hint: `name the right file with ${flag}`,

@@ -25,7 +25,7 @@ export async function deleteObjects(
 ): Promise<void> {
   const { filename = [], namespace } = command.opts<DeleteOptions>();
   if (filename.length > 0 ? word !== undefined : names.length === 0)
-    throw new BrokerError("invalid-request", "it is not clear what is to be deleted", {
+    throw new BrokerError("invalid-request", "delete needs either object names or manifests", {
       hint: "name a kind and its objects, or manifests with -f, not both",
     });
   const manifests = filename.length > 0 ? await readManifests(filename) : [];

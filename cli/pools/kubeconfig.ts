@@ -45,7 +45,7 @@ function urlOf({ server, sources, listen }: Config): string {
     return server.replace(/\/$/, "");
   if (listen === "")
     throw new BrokerError("invalid-config", "the server has no address that kubectl can reach", {
-      hint: "let it --listen on one, or name the one that leads to it with --server https://host:port",
+      hint: "start the server with --listen, or pass --server https://host:port",
     });
   // A server that listens on every address is reached by this one.
   return `https://${listen.replace(/^(0\.0\.0\.0|\[::\])?(?=:\d+$)/, "localhost")}`;
@@ -61,6 +61,6 @@ async function read(path: string): Promise<string> {
   });
   if (text !== undefined) return text;
   throw new BrokerError("not-ready", `${path} is not there`, {
-    hint: "if it is the server's own, start that first: it is made then (systemctl start cocoon-net-serve)",
+    hint: "the server creates its token and certificate at its first start: systemctl enable --now cocoon-net-serve",
   });
 }

@@ -104,7 +104,7 @@ function manifestOf(value: unknown, place: string): Manifest {
   const parsed = z.safeParse(manifest, value);
   if (parsed.success) return { place, object: parsed.data };
   const path = parsed.error.issues[0]?.path.join(".") || "it";
-  throw wrong(place, `${path} is missing or no text`);
+  throw wrong(place, `${path} is missing or not a string`);
 }
 
 const wrong = (place: string, what: string): BrokerError =>

@@ -114,7 +114,7 @@ export function deleteAllocation(
   if (claimRef !== undefined && holderIn(draft.books, allocation) !== undefined)
     return {
       refused: "unsupported",
-      message: `${allocation.name} goes with its ${claimRef.kind} ${claimRef.name}: delete that`,
+      message: `${allocation.name} belongs to ${claimRef.kind} ${claimRef.name}: delete the ${claimRef.kind} instead`,
     };
   release(draft, allocation);
   return undefined;

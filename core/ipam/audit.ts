@@ -37,7 +37,7 @@ function* ofPool(books: Books, pool: Placed<"pools">): Generator<Difference, voi
     yield {
       what,
       wrong: `it counts ${counted} addresses as allocated, and ${holdings.size} are`,
-      remedy: "change a label of it: every change counts anew",
+      remedy: "change one of the pool's labels to trigger a recount",
     };
   const ranges = joined(books.layout(pool).ranges);
   for (const [holder, block] of holdings.held())
@@ -45,13 +45,13 @@ function* ofPool(books: Books, pool: Placed<"pools">): Generator<Difference, voi
       yield {
         what,
         wrong: `${holder} has ${formatPrefix(block)}, which does not lie in it`,
-        remedy: `delete what stands there, or correct the pool`,
+        remedy: `delete that object, or correct the pool`,
       };
   for (const [one, other, block] of sharedAmong([...holdings.held()]))
     yield {
       what,
       wrong: `${one} and ${other} both have ${formatPrefix(block)}`,
-      remedy: "find out who uses it, and delete the other",
+      remedy: "keep the object whose block is in use, and delete the other",
     };
 }
 
@@ -64,8 +64,8 @@ function* ofClaim(books: Books, claim: Placed<"claims">): Generator<Difference, 
   if (allocation?.object.status.allocatedCIDR !== allocatedCIDR)
     yield {
       what: `claim ${shown(claim)}`,
-      wrong: `it says that it has ${allocatedCIDR}, and allocation ${name} ${allocation === undefined ? "is missing" : "has another block"}`,
-      remedy: "make sure that nobody uses the block, then delete the claim and make it anew",
+      wrong: `its status names ${allocatedCIDR}, and allocation ${name} ${allocation === undefined ? "is missing" : "has another block"}`,
+      remedy: "check that the block is unused, then delete and recreate the claim",
     };
 }
 
@@ -74,14 +74,14 @@ function* ofAllocation(
   allocation: Placed<"allocations">,
 ): Generator<Difference, void> {
   const what = `allocation ${shown(allocation)}`;
-  const remedy = "make sure that nobody uses the block, then delete the allocation";
+  const remedy = "check that the block is unused, then delete the allocation";
   const { spec, status } = allocation.object;
   if (!books.all("pools").has(allocation.from ?? ""))
     yield { what, wrong: `its pool ${spec.poolRef.name} does not exist`, remedy };
   if (spec.claimRef !== undefined && holderIn(books, allocation) === undefined)
     yield {
       what,
-      wrong: `${spec.claimRef.kind} ${spec.claimRef.name}, which is to have ${status.allocatedCIDR}, does not exist`,
+      wrong: `${spec.claimRef.kind} ${spec.claimRef.name}, the holder of ${status.allocatedCIDR}, does not exist`,
       remedy,
     };
 }

@@ -109,13 +109,13 @@ function lengthIn(pool: Placed<"pools">, wanted: number | undefined): number | R
     field: "spec.prefixLength",
   });
   if (length === undefined)
-    return refuse(`pool ${name} gives blocks: say of which length, for example ${max}`);
+    return refuse(`pool ${name} allocates blocks: set a prefix length, for example ${max}`);
   if (length < 1 || length > bits)
     return refuse(`a length of ${length} is not between 1 and ${bits}`);
   if (isOfAddresses && length !== bits)
-    return refuse(`pool ${name} gives single addresses, and no /${length}`);
+    return refuse(`pool ${name} allocates only single addresses, not a /${length}`);
   if (length < min || length > max)
-    return refuse(`pool ${name} gives blocks from /${min} to /${max}, and no /${length}`);
+    return refuse(`pool ${name} allocates blocks from /${min} to /${max}, not a /${length}`);
   return length;
 }
 
@@ -171,7 +171,7 @@ function exactBlock(
   if (prefixLength !== undefined && prefixLength !== block.length)
     return refuse(
       "invalid",
-      `${address} is a /${block.length}, and spec.prefixLength ${prefixLength}`,
+      `${address} is a /${block.length}, but spec.prefixLength is ${prefixLength}`,
     );
   const length = lengthIn(pool, block.length);
   if (typeof length !== "number") return length;
@@ -198,10 +198,7 @@ function freeBlock(
   if (!space.layout.blocks.some((own) => containsPrefix(own, block)))
     return refuse("invalid", `${formatPrefix(block)} does not lie in pool ${pool.name}`);
   if (!space.gives(block))
-    return refuse(
-      "invalid",
-      `${formatPrefix(block)} is reserved in pool ${pool.name}, and never given out`,
-    );
+    return refuse("invalid", `${formatPrefix(block)} is reserved in pool ${pool.name}`);
   return space.isFree(block)
     ? { pool, block }
     : refuse("occupied", `${formatPrefix(block)} of pool ${pool.name} is in use`);

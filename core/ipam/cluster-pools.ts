@@ -49,7 +49,7 @@ export function nodePool(node: ClusterNode): ObjectOf["pools"] | undefined {
       capacity: { total, allocated: node.used, available },
       utilizationPercent: Math.round((node.used / total) * 1_000_000) / 10_000,
       fragmentation: 0,
-      conditions: conditionsOf(`${formatPrefix(block)} is of node ${node.name}`),
+      conditions: conditionsOf(`${formatPrefix(block)} belongs to node ${node.name}`),
     },
   };
 }
@@ -68,7 +68,7 @@ export function clusterPool(
   const family = parents[0]?.family ?? 4;
   const layout = { family, blocks: parents, ranges, open, isOfAddresses: false };
   const held = taken.reduce((sum, block) => sum + prefixSize(block), 0n);
-  const conditions = conditionsOf("nodes have their blocks of these ranges");
+  const conditions = conditionsOf("nodes get their blocks from these ranges");
   return {
     metadata: metadataOf(CLUSTER_POOL, cluster.id, 1),
     spec: {

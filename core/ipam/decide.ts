@@ -32,12 +32,12 @@ export function decide(draft: Draft, wish: Wish): Refusal | undefined {
   if (actor.project !== undefined && actor.project !== identity.project)
     return {
       refused: "forbidden",
-      message: `project ${actor.project} may not change what is of another project`,
+      message: `project ${actor.project} may not change another project's objects`,
     };
   if (isOfCluster(identity))
     return {
       refused: "unsupported",
-      message: `pool ${identity.name} follows the cluster, as all named cluster and node-… do: see cocoon-net cluster edit`,
+      message: `pool ${identity.name} is read-only: the names cluster and node-… are reserved for the cluster; see cocoon-net cluster edit`,
     };
   const placed: Placed | undefined = draft.books.find(identity);
   if (verb === "create") {
@@ -124,5 +124,5 @@ const isWriting = <Of extends Kind>(wish: Wish, kind: Of): wish is Wish & Writin
 
 const unwritten = (kind: Kind): Refusal => ({
   refused: "unsupported",
-  message: `${kind} are written by the server alone`,
+  message: `${kind} are read-only`,
 });

@@ -28,9 +28,9 @@ export function kindOf(spec: PoolSpec): PoolKind | Refusal {
     );
   if (kind !== "child") return kind;
   if (spec.parentPoolRef === undefined)
-    return invalid("spec.parentPoolRef", "prefixLength is of a pool with a parent: name it");
+    return invalid("spec.parentPoolRef", "required when prefixLength is set");
   return spec.prefixLength === undefined
-    ? invalid("spec.prefixLength", "say how large a block of its parent the pool needs")
+    ? invalid("spec.prefixLength", "required when parentPoolRef is set")
     : kind;
 }
 
@@ -47,7 +47,7 @@ export function familyIn(spec: PoolSpec): FamilyName | Refusal {
     if (block === undefined) return invalid(field, `invalid CIDR ${text}`);
     const bits = familyBits(block.family);
     if (field === "spec.addresses" && block.length !== bits)
-      return invalid(field, `${text} is no single address: write it among the cidrs`);
+      return invalid(field, `${text} is not a single address: move it to spec.cidrs`);
     if (field === "spec.cidrs" && bits - block.length > MAX_ADDRESS_BITS)
       return invalid(
         field,
@@ -55,7 +55,7 @@ export function familyIn(spec: PoolSpec): FamilyName | Refusal {
       );
     const name = nameOfFamily(block.family);
     if (name !== (family ??= spec.ipFamily ?? name))
-      return invalid(field, `${text} is ${name}, and the pool ${family}`);
+      return invalid(field, `${text} is ${name}, but the pool is ${family}`);
   }
   return family ?? "IPv4";
 }
@@ -68,7 +68,7 @@ export function boundsFault({ allocation }: PoolSpec, family: FamilyName): Refus
   return min > max
     ? invalid(
         "spec.allocation.minPrefixLength",
-        `${min} is longer than maxPrefixLength ${max}: the minimum is of the largest block`,
+        `${min} is longer than maxPrefixLength ${max}: minPrefixLength describes the largest block`,
       )
     : undefined;
 }

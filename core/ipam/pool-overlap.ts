@@ -42,7 +42,7 @@ export function overlapFault(
   const holder = vip.project === pool.project ? vip.name : "another project";
   return {
     refused: "occupied",
-    message: `${address} is in use by ${holder} without being of a pool: delete that first`,
+    message: `${address} is in use by ${holder} as a fixed address outside any pool: delete that ProxyVIP first`,
   };
 }
 

@@ -103,7 +103,7 @@ function ownPlace(spec: PoolSpec): PoolPlace | Refusal {
   const ipFamily = familyIn(spec);
   if (typeof ipFamily !== "string") return ipFamily;
   const block = spec.cidr === undefined ? undefined : parseBlock(spec.cidr);
-  return { ipFamily, block, message: "the pool's addresses are its own" };
+  return { ipFamily, block, message: "the spec defines the pool's addresses" };
 }
 
 function carve(
@@ -127,7 +127,7 @@ function carve(
   if (status.allocatedCIDR === undefined)
     return invalid(
       "spec.parentPoolRef",
-      `pool ${parent.name} gives single addresses, and no blocks`,
+      `pool ${parent.name} allocates only single addresses, not blocks`,
     );
   if (ipFamily !== undefined && ipFamily !== status.ipFamily)
     return invalid("spec.ipFamily", `the parent ${parent.name} is ${status.ipFamily}`);

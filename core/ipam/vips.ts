@@ -78,7 +78,7 @@ export function giveAddresses(
     if (pool !== undefined) allocate(draft, holderOf(vip), { pool, block });
     messages.push(
       pool === undefined
-        ? `Address ${address} is of no pool`
+        ? `Address ${address} is outside every pool`
         : `Address ${address} allocated from pool ${pool.name}`,
     );
     status = {

@@ -98,6 +98,6 @@ function absent(thrown: unknown): undefined {
 
 const notWritten = (path: string, cause: unknown): BrokerError =>
   new BrokerError("system-failure", `changes are missing in ${path}: ${asError(cause).message}`, {
-    hint: "make room on its disk; changes are served all the same, and those that are missing are counted there",
+    hint: "free disk space; the server keeps serving, and records the number of lost lines as audit.lost",
     cause,
   });

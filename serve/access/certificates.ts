@@ -42,8 +42,8 @@ export function endOf(
 ): BrokerError | undefined {
   const ending = certificates.find(({ validTo }) => Date.parse(validTo) < now + WARN_BEFORE);
   if (ending === undefined) return undefined;
-  const message = `a certificate in ${path} is good until ${ending.validTo}: nobody believes it afterwards`;
+  const message = `a certificate in ${path} is good until ${ending.validTo}, and is rejected afterwards`;
   return new BrokerError("invalid-config", message, {
-    hint: "put a new one in its place; it is read at once",
+    hint: "replace the file; the server reloads it automatically",
   });
 }

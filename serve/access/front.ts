@@ -44,7 +44,7 @@ export function createFront(parts: FrontParts): Listener {
     const authenticate = identify(request);
     const caller = authenticate(parts.credentials(), clock.now());
     if (caller === undefined) {
-      const message = "Unauthorized: give a client certificate or a bearer token that is known";
+      const message = "Unauthorized: send a valid client certificate or bearer token";
       refuse(response, 401, message, { "WWW-Authenticate": "Bearer", Connection: "close" });
       return;
     }
@@ -52,7 +52,7 @@ export function createFront(parts: FrontParts): Listener {
     parts.strangers.met(request.socket);
     // An API server has seen to it before it asks. Done as the caller himself, it would do more than was meant.
     if (request.headers["impersonate-user"] !== undefined)
-      return refuse(response, 403, "nobody acts as another here: use the other one's own token");
+      return refuse(response, 403, "impersonation is not supported: use that user's token");
     if (await answerAboutServer(parts, caller, request, response)) return;
     const asked = parts.askedBy(request);
     const admitted = admission.enter(caller, asked);

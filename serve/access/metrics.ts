@@ -42,12 +42,12 @@ export function createServerMetrics(observe: () => Observed): ServerMetrics {
   );
   const requests = histogram(
     "cocoon_net_serve_request_seconds",
-    "Requests but watches, by kind, verb and status.",
+    "Requests other than watches, by kind, verb and status.",
     ["kind", "verb", "code"],
   );
   const lag = histogram(
     "cocoon_net_serve_watch_lag_seconds",
-    "From a change being asked for to its being handed to a watcher.",
+    "Time from a write request to its delivery to the first watcher.",
     [],
   );
   const exhausted = new Counter({
@@ -156,7 +156,7 @@ function registerGauges(registry: Registry, observe: () => Observed): void {
         this.set(read(observe()));
       },
     });
-  plain("cocoon_net_serve_pools", "Pools that there are.", ({ pools }) => pools.length);
-  plain("cocoon_net_serve_requests", "Requests that are worked on.", ({ requests }) => requests);
+  plain("cocoon_net_serve_pools", "Number of pools.", ({ pools }) => pools.length);
+  plain("cocoon_net_serve_requests", "Requests in progress.", ({ requests }) => requests);
   plain("cocoon_net_serve_watches", "Watches that are open.", ({ watches }) => watches);
 }

@@ -62,9 +62,13 @@ export async function readTrust(
 ): Promise<Trust> {
   const { folder, clientCa, requestheaderCa, tlsCert, tlsKey } = settings;
   if ((tlsCert === undefined) !== (tlsKey === undefined))
-    throw new BrokerError("invalid-config", "a certificate is nothing without its key", {
-      hint: "give both --tls-cert and --tls-key, or neither",
-    });
+    throw new BrokerError(
+      "invalid-config",
+      "the TLS certificate and its key must be set together",
+      {
+        hint: "give both --tls-cert and --tls-key, or neither",
+      },
+    );
   const certificatesOf = async (path: string | undefined) => {
     if (path === undefined) return { pem: "", certificates: [] };
     const pem = await readFile(path, MAX_PEM_BYTES);

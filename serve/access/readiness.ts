@@ -27,5 +27,5 @@ export function createReadiness(fresh: () => Promise<void>, ending: AbortSignal)
   };
   // However many ask, the store is asked once at a time.
   return async (): Promise<string | undefined> =>
-    ending.aborted ? "the server is ending" : (asking ??= ask());
+    ending.aborted ? "the server is shutting down" : (asking ??= ask());
 }

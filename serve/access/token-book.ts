@@ -64,13 +64,13 @@ export function parseTokens(
 
 function entryOf(words: readonly string[]): readonly [string, Known] | string {
   const [hash = "", user = "", role, project] = words;
-  if (!/^[0-9a-f]{64}$/i.test(hash)) return "the first word is no SHA-256 in hexadecimal";
+  if (!/^[0-9a-f]{64}$/i.test(hash)) return "the first word is not a SHA-256 in hexadecimal";
   if (user === "") return "no user is named";
   if (words.length > 4) return "it has more than four words";
   if (role !== "operator" && role !== "tenant" && role !== "reader")
     return "the third word is not operator, tenant or reader";
-  if (role === "operator" && project !== undefined) return "an operator is of no project";
+  if (role === "operator" && project !== undefined) return "an operator cannot have a project";
   if (role === "tenant" && project === undefined) return "a tenant's project is missing";
-  if (project !== undefined && !isProject(project)) return "the project's name is none";
+  if (project !== undefined && !isProject(project)) return "the project name is invalid";
   return [hash.toLowerCase(), { user, role, project }];
 }

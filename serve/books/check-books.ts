@@ -11,9 +11,8 @@ export function checkBooks({ books, nonsense }: View): readonly StoreFinding[] {
   const unread = nonsense.entries().map(([key, { fault }]): StoreFinding => ({
     check: key,
     state: "problem",
-    detail: `the entry makes no sense: ${fault}`,
-    remedy:
-      "correct it in the store, or delete it when nobody uses what it holds (docs/cluster.md)",
+    detail: `the entry is invalid: ${fault}`,
+    remedy: "correct it in the store, or delete it if its addresses are unused (docs/pools.md)",
   }));
   const wrong = differences(books).map(({ what, wrong: detail, remedy }): StoreFinding => ({
     check: what,

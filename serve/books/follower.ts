@@ -151,8 +151,8 @@ export class Follower implements AsyncDisposable {
   #nonsense(key: string, fault: string): void {
     const { keys } = this.#central;
     this.#trouble(
-      new BrokerError("store-refused", `${keys.shown(this.#key(key))} makes no sense: ${fault}`, {
-        hint: "correct it, or delete it when nobody needs it (docs/cluster.md says what belongs there)",
+      new BrokerError("store-refused", `${keys.shown(this.#key(key))} is invalid: ${fault}`, {
+        hint: "correct the entry, or delete it if its addresses are unused (docs/pools.md)",
       }),
     );
   }
@@ -166,11 +166,12 @@ const tooMany = (prefix: string): BrokerError =>
     hint: "if another program writes there, give cocoon-net its own prefix in --store",
   });
 
-const closed = (): BrokerError => new BrokerError("store-unavailable", "the books were closed");
+const closed = (): BrokerError =>
+  new BrokerError("store-unavailable", "the server is shutting down");
 
 const late = (): BrokerError =>
   new BrokerError(
     "store-unavailable",
-    `the store has told nothing of its changes for ${PATIENCE / SECOND} s`,
-    { hint: "see whether it is well: cocoon-net store check" },
+    `the store has reported no changes for ${PATIENCE / SECOND} s`,
+    { hint: "check the store: cocoon-net store check" },
   );

@@ -105,15 +105,13 @@ export class Housekeeper implements AsyncDisposable {
     }
   }
 
-  /** No pool changes when the store recovers or an invalid entry is repaired, so a failed attempt is queued again. */
+  /** No pool changes when the store recovers, so a failed attempt is queued again. */
   async #bind(item: Consumer): Promise<Answer> {
-    let answer: Answer | undefined;
     try {
-      answer = await this.#options.submit({ verb: "bind", actor: actorFor(item), identity: item });
-      return answer;
-    } finally {
-      if (answer === undefined || ("refused" in answer && answer.refused === "occupied"))
-        this.#seekers.retry(item);
+      return await this.#options.submit({ verb: "bind", actor: actorFor(item), identity: item });
+    } catch (error) {
+      this.#seekers.retry(item);
+      throw error;
     }
   }
 

@@ -52,7 +52,7 @@ export function doubtOf(
     if (changes.has(key) || isHolding || (movesPools && isPlaced))
       return {
         refused: "occupied",
-        message: `the store's entry ${key} makes no sense, and may hold addresses: an operator must correct or delete it`,
+        message: `the store's entry ${key} is invalid and may hold addresses: an operator must correct or delete it`,
       };
   }
   return undefined;

@@ -67,7 +67,7 @@ export function planTask(view: View, task: Task, draft: Draft): Planned {
     return {
       answer: {
         refused: "invalid",
-        message: `${identity.name} is too large by ${excess} bytes: shorten its annotations`,
+        message: `${identity.name} is too large by ${excess} bytes (the limit is ${MAX_OWN_RECORD}): shorten its annotations`,
         field: "metadata.annotations",
       },
     };
@@ -116,7 +116,7 @@ function refuseOutdated(
     ? undefined
     : {
         refused: "changed",
-        message: `${identity.name} is another object by now, with another uid`,
+        message: `${identity.name} was recreated and has another uid`,
       };
 }
 

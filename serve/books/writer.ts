@@ -62,9 +62,13 @@ export class Writer implements AsyncDisposable {
   submit(task: Task): Promise<Answer> {
     if (this.#isClosing || this.#waiting.length >= MAX_WAITING)
       return Promise.reject(
-        new BrokerError("overloaded", `${this.#waiting.length} requests wait for the books`, {
-          hint: "repeat it in a moment",
-        }),
+        new BrokerError(
+          "overloaded",
+          `${this.#waiting.length} writes are queued; the limit is ${MAX_WAITING}`,
+          {
+            hint: "retry in a moment",
+          },
+        ),
       );
     const { promise, resolve, reject } = Promise.withResolvers<Answer>();
     this.#waiting.push({ task, resolve, reject, tries: 0, isFresh: false });
@@ -163,9 +167,9 @@ export class Writer implements AsyncDisposable {
       reject(
         new BrokerError(
           "overloaded",
-          `others were faster ${MAX_TRIES} times at ${task.identity.name}`,
+          `other servers' writes conflicted ${MAX_TRIES} times with ${task.identity.name}`,
           {
-            hint: "repeat it in a moment",
+            hint: "retry in a moment",
           },
         ),
       );

@@ -20,10 +20,9 @@ interface Schema {
 /** The reference of every kind and field, as Markdown. */
 export const apiReference = (): string => `# Kinds and fields
 
-<!-- Generated from serve/kinds by \`node serve/http/api-reference.ts\`; do not edit. -->
+<!-- Generated from core/ipam/kinds by \`node serve/http/api-reference.ts\`; do not edit. -->
 
-What \`cocoon-net serve\` serves, for \`kubectl\` and for our own commands. [pools.md](pools.md) explains it with examples; \`kubectl explain ippool.spec\` says the same
-as this page. A list is one value: who applies it, applies all of it.
+The objects of \`cocoon-net serve\`. [pools.md](pools.md) has examples. \`kubectl explain ippool.spec\` shows the same descriptions. Server-side apply replaces each list as a whole, except \`metadata.finalizers\`.
 ${resources.map(section).join("")}`;
 
 function section(resource: Resource): string {
@@ -35,7 +34,7 @@ function section(resource: Resource): string {
 ## ${kind}
 
 ${description} \`${apiVersion(resource)}\`, ${namespaced ? "in a namespace" : "in no namespace"}; ${words}.
-It takes ${verbs.join(", ")}; \`--field-selector\` takes ${selectors.map((name) => `\`${name}\``).join(", ")}.
+Verbs: ${verbs.join(", ")}; \`--field-selector\` takes ${selectors.map((name) => `\`${name}\``).join(", ")}.
 
 | field | value | meaning |
 | --- | --- | --- |

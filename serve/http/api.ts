@@ -63,7 +63,7 @@ export function createApi({ check, onError, now = Date.now, ...options }: ApiOpt
         const form = wantedForm(request);
         await answer({ ...server, ...route.place, scope, query, form, request, response });
       } else if (route.page === "check") {
-        if (caller.role !== "operator") throw forbidden("only operators check the books");
+        if (caller.role !== "operator") throw forbidden("only operators may run the pools check");
         sendJson(response, 200, { findings: (await check?.()) ?? [] });
       } else {
         describe(route, request, response);
@@ -124,7 +124,8 @@ function describe(
   request: IncomingMessage,
   response: ServerResponse,
 ): void {
-  if (request.method !== "GET") throw new StatusError(405, "MethodNotAllowed", "this is for GET");
+  if (request.method !== "GET")
+    throw new StatusError(405, "MethodNotAllowed", "only GET is allowed here");
   switch (route.page) {
     case "version":
       return sendJson(response, 200, versionInfo);

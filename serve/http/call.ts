@@ -63,11 +63,11 @@ export function numberOf(query: URLSearchParams, name: string): number | undefin
   const text = query.get(name) ?? "";
   if (text === "") return undefined;
   if (/^\d{1,15}$/.test(text)) return Number(text);
-  throw badRequest(`${name} is no number`);
+  throw badRequest(`${name} is not a number`);
 }
 
 export function versionOf(text: string | null | undefined): bigint | undefined {
   if (text === null || text === undefined || text === "") return undefined;
   if (/^\d{1,30}$/.test(text)) return BigInt(text);
-  throw badRequest("the resource version is no number");
+  throw badRequest("the resource version is not a number");
 }

@@ -202,6 +202,6 @@ function manifestOf(call: Call, body: Parsed, warnings: Warnings): Manifest {
   });
   const { name = call.name, namespace = call.namespace } = manifest.metadata;
   if (name !== call.name || namespace !== call.namespace)
-    throw badRequest("name and namespace of the object must be those of the address");
+    throw badRequest("name and namespace of the object must match the URL");
   return { ...manifest, metadata: { ...manifest.metadata, name: call.name } };
 }

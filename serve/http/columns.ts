@@ -26,16 +26,16 @@ const age: Column = {
 const project: Column = {
   name: "Project",
   wide: true,
-  description: "Whose it is; none: the platform's.",
+  description: "The owning project; empty for the platform.",
   value: "spec.project",
 };
 const cidr: Column = {
   name: "CIDR",
-  description: "What it has.",
+  description: "The allocated block.",
   value: "status.allocatedCIDR",
 };
-const phase: Column = { name: "Phase", description: "How it is.", value: "status.phase" };
-const pool: Column = { name: "Pool", description: "Taken from.", value: "spec.poolRef.name" };
+const phase: Column = { name: "Phase", description: "The current phase.", value: "status.phase" };
+const pool: Column = { name: "Pool", description: "The source pool.", value: "spec.poolRef.name" };
 
 /** By the resource's plural; the name comes before them. */
 export const columns: Readonly<Record<string, readonly Column[]>> = {
@@ -73,14 +73,14 @@ export const columns: Readonly<Record<string, readonly Column[]>> = {
     },
     {
       name: "Length",
-      description: "Of the prefix that it got, or else asked for.",
+      description: "The allocated or requested prefix length.",
       value: (object) => lengthOf(object) ?? slashed(fieldOf(object, "spec.prefixLength")),
     },
     age,
     {
       name: "Allocation",
       wide: true,
-      description: "The record of what it has.",
+      description: "The claim's IPAllocation.",
       value: "status.boundAllocationRef.name",
     },
     project,
@@ -90,7 +90,7 @@ export const columns: Readonly<Record<string, readonly Column[]>> = {
     pool,
     phase,
     age,
-    { name: "Holder", wide: true, description: "Who has it.", value: "spec.claimRef.name" },
+    { name: "Holder", wide: true, description: "The claim or VIP.", value: "spec.claimRef.name" },
     project,
   ],
   nodes: [

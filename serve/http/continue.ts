@@ -24,7 +24,7 @@ export function readContinue(token: string | null, { plural }: Resource): Positi
   if (token === null || token === "") return undefined;
   const parsed = z.safeParse(tokenSchema, contentOf(token));
   if (!parsed.success || parsed.data[0] !== plural)
-    throw badRequest("the continue token is none that this list gave");
+    throw badRequest("the continue token is not valid for this list");
   const [, version, project, namespace, name] = parsed.data;
   return { version, after: { project, namespace, name } };
 }

@@ -80,7 +80,9 @@ async function createAs(call: Call, name: string, draft: Draft): Promise<Item> {
   const { scope, resource, query } = call;
   const project = scope.project ?? projectIn(draft.manifest.spec) ?? "";
   if (isProxyPool(resource) && project !== "")
-    throw forbidden("ProxyIPPools are the platform's; make an IPPool with cidrs or addresses");
+    throw forbidden(
+      "only the platform can own a ProxyIPPool; create an IPPool with cidrs or addresses",
+    );
   const answer = await call.objects.submit({
     verb: "create",
     actor: scope.actor,
@@ -100,7 +102,7 @@ function namespaceOf({ resource, namespace }: Call, { manifest }: Draft): string
       "the namespace of the provided object does not match the namespace sent on the request",
     );
   if (resource.namespaced && !isObjectName(namespace))
-    throw badRequest(`${resource.plural} are made in a namespace, by a path with its name`);
+    throw badRequest(`${resource.plural} need a valid namespace in the URL`);
   return namespace;
 }
 

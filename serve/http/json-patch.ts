@@ -25,7 +25,7 @@ type Operation = z.infer<typeof operation>;
 export function jsonPatch(target: unknown, patch: unknown): unknown {
   const parsed = z.safeParse(operations, patch);
   if (!parsed.success)
-    throw badRequest(`the patch is no list of at most ${MAX_OPERATIONS} JSON patch operations`);
+    throw badRequest(`the patch is not a list of at most ${MAX_OPERATIONS} JSON patch operations`);
   // The whole document is a field like any other, so that it can be replaced.
   const root = { "": structuredClone(target) };
   let copied = 0;
@@ -75,7 +75,7 @@ type Place = { readonly path: string } & (
 /** Where the pointer leads: its last step need not exist. */
 function placeOf(root: object, text: string): Place {
   const named = JSON.stringify(text.slice(0, 200));
-  if (text !== "" && !text.startsWith("/")) throw badRequest(`${named} is no JSON pointer`);
+  if (text !== "" && !text.startsWith("/")) throw badRequest(`${named} is not a JSON pointer`);
   const steps = text.split("/").map((step) => step.replaceAll("~1", "/").replaceAll("~0", "~"));
   let place = stepInto(root, "", named);
   for (const step of steps.slice(1)) place = stepInto(valueAt(place), step, named);

@@ -24,7 +24,7 @@ function parsed(text: string): unknown {
   try {
     return JSON.parse(text) as unknown;
   } catch {
-    throw badRequest("the body is no JSON");
+    throw badRequest("the body is not valid JSON");
   }
 }
 

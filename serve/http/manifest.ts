@@ -57,7 +57,7 @@ export function readManifest(
 /** Whatever is said to be null is not there, as everywhere in Kubernetes. */
 function typeChecked(resource: Resource, value: unknown): Record<string, unknown> {
   const body = withoutNulls(value);
-  if (!isRecord(body)) throw badRequest(`the body is no ${resource.kind}`);
+  if (!isRecord(body)) throw badRequest(`the body is not a valid ${resource.kind}`);
   for (const [field, expected] of [
     ["apiVersion", apiVersion(resource)],
     ["kind", resource.kind],

@@ -62,7 +62,7 @@ function refuseOtherMoments(query: URLSearchParams, version: Version): void {
       },
     );
   if (query.get("resourceVersionMatch") === "Exact" && asked !== version)
-    throw expired(`the resource version ${asked} is no longer there; list anew`);
+    throw expired(`the resource version ${asked} is no longer there; list again`);
 }
 
 interface Page {

@@ -88,7 +88,7 @@ const submit = (
 async function optionsOf({ request, query }: Call): Promise<Options> {
   const body = await readBody(request, { "application/json": "json", "application/yaml": "yaml" });
   const parsed = z.safeParse(optionsSchema, body?.value ?? {});
-  if (!parsed.success) throw badRequest("the body is no DeleteOptions");
+  if (!parsed.success) throw badRequest("the body is not a valid DeleteOptions");
   // Kubernetes deletes what belongs to an object as soon as it does not find the object any more.
   const { propagationPolicy = query.get("propagationPolicy"), orphanDependents } = parsed.data;
   if (propagationPolicy === "Orphan" || (orphanDependents ?? isTrue(query, "orphanDependents")))

@@ -54,7 +54,7 @@ export const resources: readonly Resource[] = [
     namespaced: false,
     verbs: everyVerb,
     description:
-      "Addresses to take from: a root with a CIDR, a part of a parent, or ranges and single addresses.",
+      "A pool of addresses: a root with a CIDR, a child of another pool, or a list of ranges and addresses.",
     source: "pools",
     spec: poolSpec,
     status: poolStatus,
@@ -68,7 +68,7 @@ export const resources: readonly Resource[] = [
     categories: ["all", "ipam"],
     namespaced: true,
     verbs: everyVerb,
-    description: "Asks for an address or a block; the answer to its creation has it.",
+    description: "A request for an address or a block. The create response contains the result.",
     source: "claims",
     spec: claimSpec,
     status: claimStatus,
@@ -83,7 +83,8 @@ export const resources: readonly Resource[] = [
     namespaced: true,
     // One that outlived its claim is given back by hand.
     verbs: [...reading, "delete", "deletecollection"],
-    description: "What a claim was given; made and removed with it.",
+    description:
+      "The record of an allocated block. The server creates and deletes it with its claim.",
     source: "allocations",
     spec: allocationSpec,
     status: allocationStatus,
@@ -111,8 +112,7 @@ export const resources: readonly Resource[] = [
     categories: [],
     namespaced: false,
     verbs: everyVerb,
-    description:
-      "Addresses for ProxyVIPs: a view of those IPPools of the platform that give single addresses.",
+    description: "Addresses for ProxyVIPs: a view of the platform's address pools.",
     source: "pools",
     spec: proxyPoolSpec,
     status: proxyPoolStatus,

@@ -60,7 +60,7 @@ function decoded(step: string): string {
   try {
     return decodeURIComponent(step);
   } catch {
-    throw badRequest("the address has characters that are not encoded as they should be");
+    throw badRequest("the URL has invalid percent-encoding");
   }
 }
 

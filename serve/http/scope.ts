@@ -79,7 +79,7 @@ export function findItem(
     return platforms ?? found[0];
   const projects = found.map(({ project }) => (project === "" ? PLATFORM : project));
   throw new LastingConflict(
-    `${resource.plural} ${JSON.stringify(name)} exists in several projects (${projects.slice(0, 5).join(", ")}); name one by the address /projects/NAME, as \`cocoon-net kubeconfig --project\` does`,
+    `${resource.plural} ${JSON.stringify(name)} exists in several projects (${projects.slice(0, 5).join(", ")}); select one with the URL prefix /projects/NAME, as \`cocoon-net kubeconfig --project\` does`,
     { name, group: resource.group, kind: resource.plural },
   );
 }

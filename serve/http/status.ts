@@ -136,17 +136,21 @@ const unforeseen: Trouble = [
 const away: Trouble = [
   503,
   "ServiceUnavailable",
-  "the server's store does not answer; nothing was changed: try again later",
+  "a service that the server needs is unavailable; nothing was changed: try again later",
 ];
 const troubles: Partial<Record<BrokerError["code"], Trouble>> = {
   "store-unavailable": away,
   "store-refused": away,
   "not-ready": away,
-  overloaded: [429, "TooManyRequests", "the server has too much to do: try again later"],
+  overloaded: [
+    429,
+    "TooManyRequests",
+    "the server's write queue has reached its limit: try again later",
+  ],
   "outcome-unknown": [
     504,
     "Timeout",
-    "the server's store gave no answer: repeat the request with the same X-Request-Id, and you get what was made",
+    "the server's store gave no answer: repeat the request with the same X-Request-Id to get its result",
   ],
 };
 

@@ -30,7 +30,7 @@ export async function watch(call: Call): Promise<void> {
   const { items, version } = objects.list(resource.source);
   using listening = listenUntil(call, wish.seconds);
   response.writeHead(200, { "Content-Type": "application/json" }).flushHeaders();
-  if (wish.from !== undefined && wish.from > version) return endExpired(call, "is of the future");
+  if (wish.from !== undefined && wish.from > version) return endExpired(call, "is too new");
   const progress = { version: wish.initial === "none" ? (wish.from ?? version) : version };
   if (wish.initial !== "none") {
     for (const item of items)
@@ -127,6 +127,6 @@ function eventOf(
 /** Clients list anew after this. */
 function endExpired({ response }: Call, why: string): void {
   if (response.destroyed) return;
-  const object = statusBody(expired(`the resource version ${why}; list anew`));
+  const object = statusBody(expired(`the resource version ${why}; list again`));
   endSoon(response, `${JSON.stringify({ type: "ERROR", object })}\n`);
 }

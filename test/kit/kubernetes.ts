@@ -25,6 +25,8 @@ export interface Person {
 export interface Kubectl {
   /** Throws unless the exit code is 0. */
   run(command: string, manifest?: object): Promise<string>;
+  /** Runs Helm as the same user. */
+  helm(command: string): Promise<string>;
   attempt(command: string, manifest?: object): Promise<Output>;
   /** For what does not end by itself. */
   start(command: string): Running;
@@ -33,6 +35,8 @@ export interface Kubectl {
 export interface Kubernetes extends AsyncDisposable {
   readonly namespace: NetworkNamespace;
   readonly ip: string;
+  /** The API server's address, and the file with its certificate. */
+  readonly api: { readonly url: string; readonly ca: string };
   /** Nothing is refused to them. */
   readonly root: Kubectl;
   /** As this person: root impersonates him. */
@@ -99,6 +103,8 @@ export async function startKubernetes(): Promise<Kubernetes> {
       ] as const;
     return {
       run: (...words) => namespace.exec(...asked(...words)),
+      helm: async (command) =>
+        namespace.exec([await kubernetesProgram("helm"), ...command.split(" ")], { env }),
       attempt: (...words) => namespace.attempt(...asked(...words)),
       start: (command) => namespace.spawn(...asked(command)),
     };
@@ -113,6 +119,7 @@ export async function startKubernetes(): Promise<Kubernetes> {
   return {
     namespace,
     ip: IP,
+    api: { url: `https://${IP}:${PORT}`, ca: join(folder, "apiserver.crt") },
     root,
     as: ({ name, groups = [], extra = {} }) =>
       kubectlOf({ token: "root", as: name, "as-groups": groups, "as-user-extra": extra }),

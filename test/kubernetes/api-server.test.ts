@@ -6,6 +6,7 @@ import { claimManifest, listManifest, poolManifest } from "#test/kit/manifests.t
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
 import { type DeployedServer, deploy } from "./deployed-server.ts";
+import { BLOCKS, GET_BLOCKS, writeHierarchy } from "./hierarchy-files.ts";
 
 const undo = new AsyncDisposableStack();
 let kubernetes: Kubernetes;
@@ -85,6 +86,44 @@ test("the cluster's roles decide who may do what", async () => {
   // A namespace goes with its claims, whose addresses are free then.
   await root.run("delete namespace team --timeout=150s");
   await admin.run("delete ippool team");
+});
+
+test("a server-side apply creates an object only for a user who may create", async () => {
+  await root.run("create", listManifest(pool("apply", "10.5.0.0/24"), claim("old", "apply")));
+  const grant = async (verbs: string, name: string) => {
+    await root.run(`create role ${name} --verb=${verbs} --resource=ipclaims`);
+    await root.run(`create rolebinding ${name} --role=${name} --group=appliers`);
+  };
+  const user = await kubernetes.as({ name: "pat", groups: ["appliers"] });
+  await grant("get,patch", "patcher");
+  await soon(user, "apply --server-side", claim("old", "apply", { labels: { a: "b" } }));
+  expect((await user.attempt("apply --server-side", claim("new", "apply"))).stderr).toContain(
+    "may not create ipclaims",
+  );
+  await grant("create", "creator");
+  await soon(user, "apply --server-side", claim("new", "apply"));
+  await root.run("delete ipclaim old new");
+  await root.run("delete ippool apply");
+});
+
+test("Helm installs a hierarchy in one pass, and --wait notices a claim that stays Pending", async () => {
+  await using whole = await temporaryFolder();
+  await using claimOnly = await temporaryFolder();
+  await writeHierarchy(whole.path);
+  await writeHierarchy(claimOnly.path, [1]);
+  await root.run("create clusterrolebinding helm --clusterrole=cluster-admin --user=helm");
+  const user = await kubernetes.as({ name: "helm" });
+  await soon(user, "get ippools");
+  await expect(user.helm(`install claim ${claimOnly.path} --wait --timeout=3s`)).rejects.toThrow(
+    /IPClaim.*not ready|not ready.*IPClaim/s,
+  );
+  await user.helm("uninstall claim");
+  await user.helm(`install network ${whole.path} --wait --timeout=150s`);
+  expect(await root.run(GET_BLOCKS)).toBe(BLOCKS);
+  await user.helm(`upgrade network ${whole.path} --wait --timeout=150s`);
+  expect(await root.run(GET_BLOCKS)).toBe(BLOCKS);
+  await root.run("delete ipclaim db web");
+  await root.run("delete ippool a-zone b-region c-root");
 });
 
 test("a claim goes with its owner, and what it owns goes with it and not before", async () => {

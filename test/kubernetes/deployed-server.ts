@@ -16,6 +16,7 @@ const exec = z.object({ exec: z.object({ command: z.array(z.string()) }) });
 const podSchema = z.object({
   metadata: z.object({ name: z.string() }),
   spec: z.object({
+    serviceAccountName: z.string(),
     containers: z.tuple([
       z.object({
         args: z.array(z.string()),
@@ -64,6 +65,12 @@ export async function deploy(kubernetes: Kubernetes, folder: string): Promise<De
     await mkdir(join(inside(path), ".."), { recursive: true });
     await writeFile(inside(path), text);
   }
+  const account = inside("/var/run/secrets/kubernetes.io/serviceaccount");
+  await cp(kubernetes.api.ca, join(account, "ca.crt"));
+  await writeFile(
+    join(account, "token"),
+    await root.run(`create token -n kube-system ${pod.spec.serviceAccountName}`),
+  );
   const [container] = pod.spec.containers;
   const mounts = container.volumeMounts.map(({ mountPath }) => mountPath).join("|");
   const moved = (text: string) =>
@@ -81,7 +88,11 @@ export async function deploy(kubernetes: Kubernetes, folder: string): Promise<De
     async restart(flags = [], env = {}) {
       await deployed.stop();
       const socket = `--serve-socket=${inside("/run/cocoon-net/serve.sock")}`;
-      const argv = [COCOON_NET, ...container.args.map(moved), socket, ...flags];
+      // This cluster has no DNS.
+      const args = container.args.map((word) =>
+        moved(word).replace("https://kubernetes.default.svc", kubernetes.api.url),
+      );
+      const argv = [COCOON_NET, ...args, socket, `--kubernetes-credentials=${account}`, ...flags];
       const started = namespace.spawn(argv, { env: { ...given, ...env } });
       server = started;
       const isReady = () => {

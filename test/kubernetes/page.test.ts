@@ -1,7 +1,7 @@
 // docs/pools.md as somebody follows it: its files are written, its commands run, and they say what the page says.
 
 import { chmod, readFile, writeFile } from "node:fs/promises";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { expect, test } from "vitest";
 import { kubernetesProgram } from "#test/kit/kubernetes-program.ts";
 import { run } from "#test/kit/process.ts";
@@ -22,7 +22,12 @@ test("the examples of docs/pools.md do what the page says", async () => {
   await chmod(join(folder.path, "cocoon-net"), 0o755);
   await run(["ln", "-s", await kubernetesProgram("kubectl"), folder.path]);
   await using server = await startServe(command, folder.path);
-  const env = { ...server.env, PATH: `${folder.path}:${process.env["PATH"]}` };
+  const state = dirname(server.files);
+  const env = {
+    ...server.env,
+    COCOON_NET_STATE_DIR: state,
+    PATH: `${folder.path}:${process.env["PATH"]}`,
+  };
   const wrong: string[] = [];
   let commands = 0;
   for (const [, language, block = ""] of page.matchAll(/^```(yaml|console)\n(.*?)^```$/gms)) {
@@ -33,7 +38,10 @@ test("the examples of docs/pools.md do what the page says", async () => {
     }
     for (const example of block.split(/^\$ /m).slice(1)) {
       const [line = "", ...expected] = example.trimEnd().split("\n");
-      const said = await run(["bash", "-c", `(${line}) 2>&1 || true`], { env, cwd: folder.path });
+      const said = await run(
+        ["bash", "-c", `(${line.replaceAll("/var/lib/cocoon/net", state)}) 2>&1 || true`],
+        { env, cwd: folder.path },
+      );
       if (!pattern(expected.join("\n")).test(said.trimEnd())) wrong.push(`$ ${line}\n${said}`);
       commands++;
     }

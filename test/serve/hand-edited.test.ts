@@ -33,14 +33,14 @@ test("a broken allocation is named and skipped; its pool gives nothing until it 
   await put(cluster.store, key, entry?.value.replace("10.0.0.0/32", "10.0.0.x"));
   await waitFor(() => books.list("allocations").items.length === 1, { what: "the edit" });
   expect(troubles.map(({ message }) => message)).toEqual([
-    expect.stringContaining(`${key} makes no sense: status.allocatedCIDR`),
+    expect.stringContaining(`${key} is invalid: status.allocatedCIDR`),
   ]);
   // After a restart too, when nobody knows any more what the entry was.
   await using later = await openTold(cluster).opening;
   for (const server of [books, later])
     expect(refusalOf(await createClaim(server, "c", spec))).toMatchObject({
       refused: "occupied",
-      message: expect.stringContaining("makes no sense"),
+      message: expect.stringContaining("is invalid"),
     });
   expect(refusalOf(await remove(books, claimAt("a"))).refused).toBe("occupied");
   expect(cidrOf(await createClaim(books, "d", { ...spec, poolRef: { name: "other" } }))).toBe(
@@ -115,11 +115,11 @@ test("the check names each entry that was changed by hand, and what to do", asyn
   const found = await books.check();
   const about = found.map(({ check, detail: told }) => `${check}: ${told}`).join("\n");
   for (const words of [
-    "the entry makes no sense: it is not JSON",
+    "the entry is invalid: it is not JSON",
     "pool main: allocs/-/default/c-",
     "has 10.9.9.9/32, which does not lie in it",
     "both have 10.0.0.1/32",
-    "claim default/a: it says that it has 10.0.0.0/32",
+    "claim default/a: its status names 10.0.0.0/32",
   ])
     expect(about).toContain(words);
   expect(found.every(({ state, remedy }) => state === "problem" && remedy !== "")).toBe(true);

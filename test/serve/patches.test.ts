@@ -35,6 +35,11 @@ test.each([
 test.each([
   ["what is not there", [{ op: "remove", path: "/nothing" }]],
   ["what objects inherit", [{ op: "copy", from: "/constructor", path: "/x" }]],
+  // Each of fast-json-patch, rfc6902 and immutable-json-patch accepts at least two of the next four.
+  ["an inherited field to remove", [{ op: "remove", path: "/constructor" }]],
+  ["a path through an inherited function", [{ op: "add", path: "/toString/x", value: 1 }]],
+  ["a move beyond the end of a list", [{ op: "move", from: "/deep", path: "/list/7" }]],
+  ["an index with a leading zero", [{ op: "add", path: "/list/01", value: 1 }]],
   ["a prototype", [{ op: "add", path: "/__proto__/polluted", value: 1 }]],
   ["a prototype itself", [{ op: "add", path: "/__proto__", value: {} }]],
   ["a list's length", [{ op: "replace", path: "/list/length", value: 4_294_967_295 }]],

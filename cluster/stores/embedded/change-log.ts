@@ -3,7 +3,7 @@
 import type { Observation, Observed, Revision } from "#cluster/store.ts";
 
 /** Characters of all changes that are kept; a watcher that is further behind must read all anew. */
-export const MAX_LOG = 16 * 1_024 * 1_024;
+export const MAX_LOG = 4 * 1_024 * 1_024;
 /** What a change takes in memory beside its texts, in characters. */
 const CHANGE_OVERHEAD = 100;
 

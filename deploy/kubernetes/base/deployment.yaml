@@ -29,7 +29,7 @@ spec:
             - --requestheader-ca=/front-proxy/requestheader-client-ca-file
             # Asked whether a server-side apply may create its object.
             - --kubernetes-api=https://kubernetes.default.svc
-            # No projects: the cluster's roles decide (docs/serve.md).
+            # No projects: the cluster's roles decide (docs/pools.md).
             - --requestheader-project-key=
           env:
             - name: COCOON_NET_REQUESTHEADER_ALLOWED_NAMES

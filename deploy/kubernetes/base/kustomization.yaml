@@ -1,4 +1,4 @@
-# The server behind the cluster's API server. It lacks a certificate: take ../cert-manager or ../by-hand (docs/serve.md).
+# The server behind the cluster's API server. It lacks a certificate: take ../cert-manager or ../by-hand (docs/pools.md).
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 # Where the API server publishes by whom it passes requests on: extension-apiserver-authentication can be mounted only there.

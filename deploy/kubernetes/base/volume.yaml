@@ -1,4 +1,4 @@
-# The embedded store: the only truth about claims. Back it up (docs/serve.md).
+# The embedded store: the only truth about claims. Back it up (docs/pools.md).
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:

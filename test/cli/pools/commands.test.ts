@@ -172,3 +172,17 @@ test("a list of more than a page is whole", async () => {
   const { items }: { items: unknown[] } = JSON.parse((await run("claims -o json")).out);
   expect(items).toHaveLength(1_001);
 });
+
+test("apply and delete order their input by dependency; an overlap exits with 5", async () => {
+  const child = (name: string, parent: string) =>
+    `---\n${head("IPPool", name)}spec: { parentPoolRef: { name: ${parent} }, prefixLength: 24 }\n`;
+  const root = (name: string) => `---\n${head("IPPool", name)}spec: { cidr: 10.0.0.0/16 }\n`;
+  const text = claim("web", 26) + child("main", "region") + root("root") + child("region", "root");
+  const path = await manifest(text);
+  expect(await run(`apply -f ${path}`)).toMatchObject({ code: 0, err: "" });
+  expect(await run(`delete -f ${path}`)).toMatchObject({ code: 0, err: "" });
+  expect(await run(`apply -f ${await manifest(text + root("twin"))}`)).toMatchObject({ code: 5 });
+  await run("release web");
+  await run("delete ippool root main region");
+  expect(server.left()).toEqual([]);
+});

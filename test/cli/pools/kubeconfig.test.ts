@@ -55,7 +55,7 @@ test("it leads others to where they are told, by their own token", async () => {
 test("without a server that kubectl can reach it prints nothing but what to do", async () => {
   expect(await kubeconfig("--listen=")).toMatchObject({
     out: "",
-    err: expect.stringContaining("next: let it --listen on one"),
+    err: expect.stringContaining("next: start the server with --listen"),
   });
   expect(await kubeconfig("--token-file=/nowhere")).toMatchObject({
     out: "",

@@ -4,6 +4,7 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { parseManifests, readManifests } from "#cli/pools/read-manifests.ts";
+import { savedForms } from "#test/kit/saved-forms.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 
 const pool = (name: string) =>
@@ -45,10 +46,29 @@ const bomb = `a: &a [x, x, x, x, x, x, x, x, x, x]\nb: &b [*a, *a, *a, *a, *a, *
 test.each([
   ["metadata: {}", "apiVersion is missing"],
   [`${pool("a")}kind: IPClaim\n`, "unique"],
-  [pool("[1]"), "metadata.name is missing or no text"],
+  [pool("[1]"), "metadata.name is missing or not a string"],
   ["a: [", "f: "],
   [bomb, "f: Excessive alias count"],
   ["text", "it is missing"],
 ])("%j is refused with its place", (text, message) => {
   expect(() => parseManifests(text, "f")).toThrow(message);
+});
+
+test.each(savedForms(`${pool("no")}spec: { <<: { cidr: 10.0.0.0/24 }, autoAssign: yes }\n`))(
+  "merge keys and YAML 1.1 booleans are read from %s",
+  async (_name, bytes) => {
+    await using folder = await temporaryFolder();
+    await writeFile(join(folder.path, "a.yaml"), bytes);
+    expect(await readManifests([folder.path])).toMatchObject([
+      { object: { metadata: { name: "no" }, spec: { cidr: "10.0.0.0/24", autoAssign: true } } },
+    ]);
+  },
+);
+
+test("JSON objects in a row are read, also a list of 200,000", async () => {
+  await using folder = await temporaryFolder();
+  const object = { apiVersion: "a/v1", kind: "K", metadata: { name: '"}' } };
+  const list = { kind: "List", items: Array.from({ length: 200_000 }, () => object) };
+  await writeFile(join(folder.path, "a.json"), JSON.stringify(object) + JSON.stringify(list));
+  expect((await readManifests([folder.path])).length).toBe(200_001);
 });

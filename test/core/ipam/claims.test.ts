@@ -14,7 +14,7 @@ test.each<[ClaimSpec, string, string]>([
     "exhausted",
     "no room for a /16; the largest free block is a /20",
   ],
-  [{ poolRef }, "invalid", "say of which length"],
+  [{ poolRef }, "invalid", "set a prefix length"],
   [{ poolRef, prefixLength: 0 }, "invalid", "not between 1 and 32"],
   [{ poolRef, prefixLength: 64 }, "invalid", "not between 1 and 32"],
   [

@@ -1,0 +1,59 @@
+// A deleted object keeps its block until its last finalizer is removed.
+
+import { expect, test } from "vitest";
+import { startPoolsServer } from "#test/kit/pools-server.ts";
+import { consumersOf, from, requestsOf } from "./requests.ts";
+
+const [DNS, BGP] = ["example.com/dns", "example.com/bgp"];
+
+test.each(consumersOf("main"))(
+  "a %s keeps its block until the last finalizer is removed",
+  async (kind, spec) => {
+    await using server = await startPoolsServer();
+    const { create, remove, patch, get } = requestsOf(server.operator);
+    const keep = (...finalizers: string[]) =>
+      patch(kind, "a", { metadata: { finalizers, deletionTimestamp: null } });
+    await create("pool", "main", { cidr: "10.0.0.0/32" });
+    await create(kind, "a", spec);
+    await keep(DNS, BGP);
+    const { body } = await remove(kind, "a");
+    expect(body).toMatchObject({
+      metadata: { deletionTimestamp: expect.any(String), generation: 2 },
+    });
+    expect((await remove(kind, "a")).body).toEqual(body);
+    expect(await keep(DNS, "example.com/new")).toMatchObject({ status: 422 });
+    expect(await keep(DNS)).toMatchObject({ status: 200 });
+    expect(await create(kind, "b", spec)).toMatchObject({ status: 507 });
+    expect((await keep()).body).not.toHaveProperty("metadata.finalizers");
+    expect(await get(kind, "a")).toMatchObject({ status: 404 });
+    expect(await create(kind, "b", spec)).toMatchObject({ status: 201 });
+  },
+);
+
+test("each field manager owns its own finalizer, and a terminating pool allocates nothing", async () => {
+  await using server = await startPoolsServer();
+  const { create, apply, remove, field } = requestsOf(server.operator);
+  await apply("pool", "main", { spec: { cidr: "10.0.0.0/24" } });
+  await apply("pool", "main", { metadata: { finalizers: [DNS] } }, "dns");
+  await apply("pool", "main", { metadata: { finalizers: [BGP] } }, "bgp");
+  expect(await field("pool", "main", "metadata.finalizers")).toEqual([DNS, BGP]);
+  await remove("pool", "main");
+  expect((await create("claim", "web", from("main"))).body).toMatchObject({
+    message: expect.stringContaining("is being deleted"),
+  });
+  await apply("pool", "main", {}, "dns");
+  expect(await field("pool", "main", "metadata.finalizers")).toEqual([BGP]);
+  await apply("pool", "main", {}, "bgp");
+  expect(server.left()).toEqual([]);
+});
+
+test("a claim expires at a time with an offset, and then waits for its finalizer", async () => {
+  await using server = await startPoolsServer();
+  const { create, field, state } = requestsOf(server.operator);
+  await create("pool", "main", { cidr: "10.0.0.0/24" });
+  // Half an hour ago, although it would be five hours ahead in UTC.
+  const expiresAt = new Date(Date.now() + 5 * 3_600_000).toISOString().replace("Z", "+05:30");
+  await create("claim", "web", { ...from("main"), expiresAt }, { finalizers: [DNS] });
+  await expect.poll(() => field("claim", "web", "metadata.deletionTimestamp")).toBeDefined();
+  expect(await state("claim", "web")).toBe("10.0.0.0/28");
+});

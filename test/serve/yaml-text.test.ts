@@ -1,0 +1,29 @@
+// YAML request bodies: limits apply before parsing, and no document is dropped.
+
+import { expect, test } from "vitest";
+import { parseYaml } from "#serve/http/yaml-text.ts";
+
+// Each text ends in a syntax error, so the message shows that the parser never ran.
+test.each([
+  ["flow lists", "[".repeat(8_000)],
+  ["flow maps", "{a: ".repeat(4_000)],
+  ["block lists", "- ".repeat(8_000)],
+  ["explicit keys", "? ".repeat(8_000)],
+  ["keys on one line", "a: ".repeat(5_000)],
+  ["indentation", Array.from({ length: 100 }, (_, depth) => `${" ".repeat(depth)}a:\n`).join("")],
+])("nesting by %s is refused before parsing", (_name, text) => {
+  expect(() => parseYaml(`${text}"`)).toThrow("nested more than 64 deep");
+});
+
+test("long lists, and brackets in text, are not nesting", () => {
+  const brackets = "[".repeat(100);
+  const text = `---\n# ${brackets}\na: "${brackets}"\nb:\n${"- c: |\n    [[\n  d: yes\n".repeat(100)}---\n`;
+  expect(parseYaml(text).value).toEqual({
+    a: brackets,
+    b: Array.from({ length: 100 }, () => ({ c: "[[\n", d: true })),
+  });
+});
+
+test("a second document is refused", () => {
+  expect(() => parseYaml("a: 1\n---\nb: 2\n")).toThrow("several YAML documents");
+});
