@@ -137,7 +137,10 @@ test("VIP pools in the words of their users", async () => {
     spec,
     status: {
       allocatedAddress: "10.200.0.1/32",
-      conditions: [{ type: "Bound", status: "True", reason: "AddressAllocated" }],
+      conditions: [
+        { type: "Bound", status: "True", reason: "AddressAllocated" },
+        { type: "Ready", status: "True" },
+      ],
     },
   });
   const allocations = await kubectl(
