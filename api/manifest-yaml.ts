@@ -29,7 +29,13 @@ export function parseManifestYaml(
   text: string,
   options: ParseOptions = {},
 ): readonly Document.Parsed[] {
-  const documents = parseAllDocuments(text, { ...options, merge: true, logLevel: "error" });
+  // Converting a key that is itself a nested collection takes exponential time.
+  const documents = parseAllDocuments(text, {
+    ...options,
+    merge: true,
+    stringKeys: true,
+    logLevel: "error",
+  });
   for (const document of documents)
     visit(document, {
       Pair: (_key, { key }) =>

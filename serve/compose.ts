@@ -20,6 +20,7 @@ import type { Audit } from "#serve/access/audit.ts";
 import { type BooksSurroundings, openBooks } from "#serve/books/open-books.ts";
 import { createApi } from "#serve/http/api.ts";
 import { askedBy } from "#serve/http/asked.ts";
+import { makeFolder } from "#state/replace-file.ts";
 import { clusterView } from "#serve/web/cluster-view.ts";
 import { startWebServer } from "#web/server.ts";
 
@@ -37,6 +38,8 @@ export async function startServer(config: Config): Promise<Access> {
   opening.use(limitHeap());
   notifier.status("reading the store");
   const surroundings = { clock: systemClock, trouble };
+  // Before the embedded store creates it as a mere parent, readable by all.
+  makeFolder(config.serveFolder);
   const central = await openCentralStore(config.serveStore, surroundings);
   opening.use(central.store);
   let audit: Audit | undefined;

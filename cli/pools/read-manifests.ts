@@ -103,8 +103,9 @@ function valueOf(document: Document.Parsed, place: string): unknown {
 function manifestOf(value: unknown, place: string): Manifest {
   const parsed = z.safeParse(manifest, value);
   if (parsed.success) return { place, object: parsed.data };
-  const path = parsed.error.issues[0]?.path.join(".") || "it";
-  throw wrong(place, `${path} is missing or not a string`);
+  const path = parsed.error.issues[0]?.path.join(".") ?? "";
+  if (path === "") throw wrong(place, "the document is not a YAML or JSON object");
+  throw wrong(place, `${path} is missing or not ${path === "metadata" ? "an object" : "a string"}`);
 }
 
 const wrong = (place: string, what: string): BrokerError =>

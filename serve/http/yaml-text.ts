@@ -2,13 +2,16 @@
 
 import { CST, Lexer, type YAMLMap, visit } from "yaml";
 import { parseManifestYaml } from "#api/manifest-yaml.ts";
-import { MAX_DEPTH, MAX_VALUES, type Parsed, parseJson } from "./json-text.ts";
+import { MAX_DEPTH, type Parsed, parseJson } from "./json-text.ts";
 import { StatusError, badRequest } from "./status.ts";
 
 const NOT_YAML = "the body is not valid YAML";
 const SEVERAL = "the body has several YAML documents: send one object per request";
 /** Empty documents are allowed around the object, as templates produce them. */
 const MAX_MARKERS = 8;
+/** Parsing time grows with the tokens. These allow the largest pool: 1,024 addresses and 64 ranges. */
+const MAX_TOKENS = 2_560;
+const MAX_WHITESPACE = 4_096;
 
 export function parseYaml(text: string): Parsed {
   checkStructure(text);
@@ -46,7 +49,8 @@ function readDocument(text: string): Parsed {
 function checkStructure(text: string): void {
   /** The columns at which the open block collections begin. */
   const indents: number[] = [];
-  let [flowDepth, column, entryColumn, values, markers] = [0, 0, -1, 0, 0];
+  let [flowDepth, column, entryColumn, markers] = [0, 0, -1, 0];
+  let [tokens, whitespace] = [0, 0];
   let isScalar = false;
   for (const token of new Lexer().lex(text)) {
     const type: string | null = isScalar ? "text" : CST.tokenType(token);
@@ -54,16 +58,13 @@ function checkStructure(text: string): void {
     if (isScalar || type === "doc-mode") continue;
     if (entryColumn < 0 && type !== "space") entryColumn = column;
     if (type === "alias") throw badRequest("the body has YAML aliases, which are not supported");
-    if (type === "flow-map-start" || type === "flow-seq-start")
-      [flowDepth, values] = [flowDepth + 1, values + 1];
+    if (type === "flow-map-start" || type === "flow-seq-start") flowDepth++;
     else if (type === "flow-map-end" || type === "flow-seq-end") flowDepth--;
-    else if (type === "comma") values++;
     else if (type === "doc-start" || type === "doc-end") markers++;
     else if (flowDepth === 0 && BLOCK_ENTRIES.has(type)) {
       while ((indents.at(-1) ?? -1) >= entryColumn) indents.pop();
       indents.push(entryColumn);
       entryColumn = -1;
-      values++;
     }
     column += token.length;
     if (token.endsWith("\n")) [column, entryColumn] = [0, -1];
@@ -71,7 +72,14 @@ function checkStructure(text: string): void {
     if (markers > MAX_MARKERS) throw badRequest(SEVERAL);
     if (indents.length + flowDepth > MAX_DEPTH)
       throw badRequest(`the body is nested more than ${MAX_DEPTH} deep`);
-    if (values > MAX_VALUES) throw badRequest(`the body has more than ${MAX_VALUES} fields`);
+    if (
+      type === "space" || type === "newline" ? ++whitespace > MAX_WHITESPACE : ++tokens > MAX_TOKENS
+    )
+      throw new StatusError(
+        413,
+        "RequestEntityTooLarge",
+        `the body exceeds the YAML limit of ${MAX_TOKENS} tokens and ${MAX_WHITESPACE} spaces or line ends: send JSON`,
+      );
   }
 }
 

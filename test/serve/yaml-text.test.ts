@@ -27,3 +27,9 @@ test("long lists, and brackets in text, are not nesting", () => {
 test("a second document is refused", () => {
   expect(() => parseYaml("a: 1\n---\nb: 2\n")).toThrow("several YAML documents");
 });
+
+test("the largest pool fits the token limit; longer lists and collections as keys are refused", () => {
+  expect(parseYaml("    - 10.0.0.1\n".repeat(1_024 + 64)).value).toHaveLength(1_088);
+  expect(() => parseYaml(`[${"a,".repeat(4_000)}]`)).toThrow("YAML limit");
+  expect(() => parseYaml("? {{{a}}}")).toThrow("not valid YAML");
+});

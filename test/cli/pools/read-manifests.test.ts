@@ -49,7 +49,7 @@ test.each([
   [pool("[1]"), "metadata.name is missing or not a string"],
   ["a: [", "f: "],
   [bomb, "f: Excessive alias count"],
-  ["text", "it is missing"],
+  ["text", "not a YAML or JSON object"],
 ])("%j is refused with its place", (text, message) => {
   expect(() => parseManifests(text, "f")).toThrow(message);
 });
