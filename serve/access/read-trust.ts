@@ -44,7 +44,9 @@ export async function readTokens(
   { trouble }: Surroundings,
   unreadable: (error: BrokerError) => void,
 ): Promise<TokenBook> {
-  const failed = (thrown: unknown): undefined => void unreadable(toBrokerError(thrown));
+  const failed = (thrown: unknown): undefined => {
+    unreadable(toBrokerError(thrown));
+  };
   const path = tokens ?? join(folder, "tokens");
   const own = await ownToken(folder).catch(failed);
   const text = await readFile(path, MAX_TOKENS_BYTES, tokens !== undefined).catch(failed);
