@@ -1,6 +1,8 @@
-// The demo: a node from nothing, a container and a virtual machine on it, the broker killed, the same addresses afterwards.
+// The demo: a node with default settings serves a container and a VM, survives a kill, and follows a VM's life cycle.
 import { numberedSteps, seconds, type Steps } from "./steps.ts";
-import { dhcpClient, virtualMachine, type Tenant } from "./tenant.ts";
+import type { Tenant } from "./tenant.ts";
+import { LIFE_STEPS, bootFirstVm, showLifeCycle } from "./vm-life.ts";
+import { openWebRelay } from "./web-relay.ts";
 import { startContainerd, type Container } from "#test/containerd/containerd.ts";
 import { startBroker, type BrokerProcess } from "#test/kit/broker-process.ts";
 import { joinUplink, layOutNode, type Node } from "#test/kit/node.ts";
@@ -9,42 +11,65 @@ import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 
 const SUBNET = "10.88.100.0/24";
 const GATEWAY = "10.88.100.1";
-const STEPS = 11;
-const WITH_VM = process.env["DEMO_VM"] !== "0";
+const STEPS = 11 + LIFE_STEPS;
+const KEEP = process.env["DEMO_KEEP"] === "1";
+/** Port 0 takes any free port. */
+const WEB_PORT = Number(process.env["DEMO_PORT"] ?? 0);
+/** demo.sh links the machine's own network namespace here. */
+const OUTSIDE = "/run/outside";
+
+/** What Ctrl-C does. */
+let interrupt = (): void => process.exit(130);
 
 type Tenants = { container: Container; tenant: Tenant };
 
 async function demonstrate(steps: Steps): Promise<void> {
   await using folder = await temporaryFolder();
   await using net = await namespaces("node", "uplink");
-  const node = await steps.step("a node: a network namespace with an uplink", async () => {
+  const node = await steps.step("create a node: a network namespace with an uplink", async () => {
     await joinUplink(net.node, net.uplink);
     return layOutNode({ namespace: net.node, folder: folder.path });
   });
-  const adopt = ["adopt", "--platform", "local", "--subnet", SUBNET, "--node-name", "demo"];
+  using web = KEEP ? await openWebRelay(OUTSIDE, net.node.path, WEB_PORT) : undefined;
+  const adopt = [
+    "adopt",
+    "--platform",
+    "local",
+    "--subnet",
+    SUBNET,
+    "--node-name",
+    "demo",
+    "--manage-iptables",
+  ];
   const adopted = await steps.step(`cocoon-net ${adopt.join(" ")}`, () => node.cocoonNet(...adopt));
   steps.show(adopted);
-  await using broker = await steps.step("cocoon-net daemon, until it is ready", () =>
-    startBroker(node),
+  await using broker = await steps.step("start cocoon-net daemon", () =>
+    startBroker({ ...node, flags: web === undefined ? [] : ["--web-addr", web.address] }),
   );
   const { paths } = node;
-  await using containerd = await steps.step("containerd, its CNI folders those of the node", () =>
+  await using containerd = await steps.step("start containerd", () =>
     startContainerd({ ...node, conflists: paths.conflists, plugins: paths.plugins }),
   );
-  const container = await steps.step("a container, by ctr run --cni through the conflist", () =>
+  const container = await steps.step("run a container with ctr run --cni", () =>
     containerd.runContainer("demo"),
   );
-  await using tenant = await steps.step(
-    WITH_VM ? "a virtual machine boots on the bridge" : "a DHCP client joins the bridge",
-    () => (WITH_VM ? virtualMachine : dhcpClient)({ ...node, bridge: node.bridge }),
-  );
+  await using tenant = await bootFirstVm(steps, node);
   await surviveKill(steps, node, broker, { container, tenant });
-  await steps.step("all deleted: the container, the machine, the node (teardown)", async () => {
+  await using lastVm = await showLifeCycle(steps, node, tenant);
+  if (web !== undefined) await keepRunning(web.address);
+  await steps.step("delete the container and the VM; cocoon-net teardown", async () => {
     await container.remove();
-    await tenant[Symbol.asyncDispose]();
+    await lastVm[Symbol.asyncDispose]();
     await broker.stop();
     await node.cocoonNet("teardown");
   });
+}
+
+function keepRunning(address: string): Promise<void> {
+  console.log(
+    `\nThe node keeps running. Open http://${address}/ in a browser. Press Ctrl-C to end the demo.`,
+  );
+  return new Promise((resolve) => (interrupt = resolve));
 }
 
 async function surviveKill(
@@ -53,33 +78,30 @@ async function surviveKill(
   broker: BrokerProcess,
   { container, tenant }: Tenants,
 ): Promise<void> {
-  const before = await steps.step("pings: node, container and machine, every way", () =>
+  const before = await steps.step("ping between the node, the container and the VM", () =>
     pingAll(node, { container, tenant }),
   );
   steps.show(`container ${before.container}, ${tenant.kind} ${before.tenant}`);
   const pid = broker.pid();
-  await steps.step(`kill -9 ${pid} (the broker); pings without it`, async () => {
+  await steps.step(`kill -9 ${pid} (the broker) and ping again`, async () => {
     await broker.kill();
     await pingAll(node, { container, tenant });
   });
-  await steps.step("cocoon-net daemon again, until it is ready", () => broker.start());
-  const after = await steps.step(
-    "the same addresses in status, in leases and on the wire",
-    async () => {
-      const status = await node.cocoonNet("status");
-      const leases = await node.cocoonNet("leases");
-      for (const ip of [before.container, before.tenant]) {
-        if (!leases.includes(ip)) {
-          throw new Error(`${ip} is not among the leases after the restart:\n${leases}`);
-        }
+  await steps.step("start cocoon-net daemon again", () => broker.start());
+  const after = await steps.step("check that every address is unchanged", async () => {
+    const status = await node.cocoonNet("status");
+    const leases = await node.cocoonNet("leases");
+    for (const ip of [before.container, before.tenant]) {
+      if (!leases.includes(ip)) {
+        throw new Error(`${ip} is not among the leases after the restart:\n${leases}`);
       }
-      const now = await pingAll(node, { container, tenant });
-      if (now.container !== before.container || now.tenant !== before.tenant) {
-        throw new Error(`addresses changed: ${JSON.stringify({ before, now })}`);
-      }
-      return { status, leases };
-    },
-  );
+    }
+    const now = await pingAll(node, { container, tenant });
+    if (now.container !== before.container || now.tenant !== before.tenant) {
+      throw new Error(`addresses changed: ${JSON.stringify({ before, now })}`);
+    }
+    return { status, leases };
+  });
   steps.show(after.status);
   steps.show(after.leases);
 }
@@ -100,7 +122,7 @@ async function pingAll(
 
 // Process 1 of its namespace gets no signal that it does not ask for; its end is the end of all it started.
 for (const signal of ["SIGINT", "SIGTERM"] as const) {
-  process.once(signal, () => process.exit(130));
+  process.on(signal, () => interrupt());
 }
 const steps = numberedSteps(STEPS);
 try {

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { expect } from "vitest";
 import { descendants, picture } from "./machine.ts";
-import { attempt } from "#test/kit/process.ts";
+import { type Output, attempt } from "#test/kit/process.ts";
 
 /** Those who wait in a demo say before what they miss. */
 const DEMO_LIMIT_MS = 840_000;
@@ -13,12 +13,20 @@ const ENVIRONMENT = { DEMO_NO_BUILD: "1", COCOON_NET_DEMO_MARK: `demo-${process.
 const GROUPS = "control groups";
 
 /** Runs a script of this folder; fails unless it succeeds and leaves the machine as it was. */
-export async function runDemo(argv: readonly [string, ...string[]], DEMO_VM = "0"): Promise<void> {
+export function runDemo(argv: readonly [string, ...string[]], DEMO_VM = "0"): Promise<void> {
   const [script, ...parameters] = argv;
-  const { [GROUPS]: groupsBefore = [], ...before } = await picture();
-  const env = { ...ENVIRONMENT, DEMO_VM };
   const command = [join(import.meta.dirname, script), ...parameters];
-  const output = await attempt(command, { env, limit: DEMO_LIMIT_MS });
+  return expectCleanRun((env) =>
+    attempt(command, { env: { ...env, DEMO_VM }, limit: DEMO_LIMIT_MS }),
+  );
+}
+
+/** The same for a demo that the test starts itself, with these variables. */
+export async function expectCleanRun(
+  demo: (env: Record<string, string>) => Promise<Output>,
+): Promise<void> {
+  const { [GROUPS]: groupsBefore = [], ...before } = await picture();
+  const output = await demo(ENVIRONMENT);
   const { [GROUPS]: groupsAfter = [], ...after } = await picture();
   expect(output.code, output.stdout + output.stderr).toBe(0);
   expect(after).toEqual(before);

@@ -3,10 +3,9 @@ import { test } from "vitest";
 import { runDemo } from "#test/demo/run-demo.ts";
 
 test.each<[string, ...string[]]>([
-  ["demo.sh", "node"],
   ["demo-gke.sh"],
   ["demo-volcengine.sh"],
   ["demo-cluster.sh", "etcd"],
   ["demo-cluster.sh", "redis"],
   ["demo-reclaim.sh"],
-])("%# %s succeeds without QEMU and leaves nothing behind", (...command) => runDemo(command));
+])("%# %s succeeds and leaves nothing behind", (...command) => runDemo(command));

@@ -18,6 +18,8 @@ export type GuestSetting = {
   namespace: NetworkNamespace;
   bridge: string;
   mac: string;
+  /** An existing persistent tap, which outlives the guest. By default the guest gets a new tap. */
+  tap?: string;
   /** Where the guest's first file system is packed: a folder of the test. */
   folder: string;
   /** Memory in MiB; enough for busybox when absent. */
@@ -49,13 +51,15 @@ export async function bootGuest(setting: GuestSetting): Promise<Guest> {
   await using undo = new AsyncDisposableStack();
   const { namespace, mac } = setting;
   booted += 1;
-  const tap = `vm${booted}`;
+  const tap = setting.tap ?? `vm${booted}`;
   const initramfs = join(setting.folder, "initramfs.gz");
   await access(initramfs).catch(() =>
     run([INITRAMFS_SCRIPT, initramfs, ...(setting.modules ?? [])]),
   );
-  await namespace.exec(["ip", "tuntap", "add", tap, "mode", "tap"]);
-  undo.defer(async () => void (await namespace.attempt(["ip", "link", "del", tap])));
+  if (setting.tap === undefined) {
+    await namespace.exec(["ip", "tuntap", "add", tap, "mode", "tap"]);
+    undo.defer(async () => void (await namespace.attempt(["ip", "link", "del", tap])));
+  }
   await namespace.exec(["ip", "link", "set", tap, "master", setting.bridge, "up"]);
   const machine = undo.use(namespace.spawn(machineCommand(tap, setting, initramfs)));
   const console = (): string => machine.stdout() + machine.stderr();
