@@ -116,7 +116,7 @@ async function storm(node: FuzzNode, wanted: Wanted): Promise<Storm> {
   const settings = { seed: `${seed}`, count: `${packets}`, rate: `${rate}` };
   const flags = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, value]);
   const [flood, api, cni] = await Promise.all([
-    node.run(node.attacker, "flood.ts", ...flags).exited,
+    node.run("flood.ts", ...flags).exited,
     attackApi(socket, seed + 1, bodies),
     attackCni(
       { socket, spool: `${state}/spool` },

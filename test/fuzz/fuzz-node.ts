@@ -1,8 +1,8 @@
-// A node to be attacked: the built broker in a namespace, a link for an attacker, one for guests, and holders of addresses.
+// A node to be attacked: the built broker with default settings in a namespace, and holders of addresses.
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { type BrokerProcess, COCOON_NET } from "#test/kit/broker-process.ts";
+import type { BrokerProcess } from "#test/kit/broker-process.ts";
 import { leasesOf } from "#test/kit/contradictions.ts";
 import { addressOf, callPlugin, succeeded } from "#test/kit/plugin-call.ts";
 import type { NetworkNamespace } from "#test/kit/namespaces.ts";
@@ -13,18 +13,12 @@ import { waitFor } from "#test/kit/wait-for.ts";
 export const GATEWAY = "10.207.0.1";
 const SUBNET = "10.207.0.0/16";
 const HOLDERS = 4;
-/** With the flags of the command as it ships. */
-const NODE = [process.execPath, "--max-semi-space-size=4", "--expose-gc"];
-/** With nft the kernel would keep most of what the attacker sends from the broker, which is to be tried. */
-const WITHOUT_NFT = ["env", "PATH=/nowhere", ...NODE, `${COCOON_NET}.mjs`, "daemon"];
 
 export interface FuzzNode extends AsyncDisposable {
   readonly broker: BrokerProcess;
-  readonly attacker: NetworkNamespace;
   readonly pod: NetworkNamespace;
-  /** A process of ours in a namespace, with its parameters. */
-  run(place: NetworkNamespace, script: string, ...parameters: readonly string[]): Running;
-  readonly guest: NetworkNamespace;
+  /** Starts a script of this folder in the node's namespace. */
+  run(script: string, ...parameters: readonly string[]): Running;
   /** Resident memory of the broker, in KiB. */
   memory(): number;
   /** Every lease of a holder, as text to compare. */
@@ -33,19 +27,15 @@ export interface FuzzNode extends AsyncDisposable {
 
 export async function startFuzzNode(): Promise<FuzzNode> {
   await using undo = new AsyncDisposableStack();
-  const node = undo.use(await startNode({ subnet: SUBNET, command: WITHOUT_NFT }));
+  const node = undo.use(await startNode({ subnet: SUBNET }));
   const { broker, uplink } = node;
-  const attacker = await node.plugGuest("attacker", "02:cf:00:00:ff:01");
-  const guest = await node.plugGuest("guest", "02:cf:00:00:ff:02");
   for (let number = 0; number < HOLDERS; number += 1) await placeHolder(node, number);
   const cleanUp = undo.move();
   return {
     broker,
-    attacker: attacker.namespace,
-    guest: guest.namespace,
     pod: uplink,
-    run: (place, script, ...parameters) =>
-      place.spawn([process.execPath, join(import.meta.dirname, script), ...parameters]),
+    run: (script, ...parameters) =>
+      node.namespace.spawn([process.execPath, join(import.meta.dirname, script), ...parameters]),
     memory: () => memoryOf(broker.pid()),
     held: () => heldBy(broker),
     [Symbol.asyncDispose]: () => cleanUp.disposeAsync(),
@@ -88,7 +78,7 @@ export interface GuestsTold {
 }
 
 export async function startGoodGuests(node: FuzzNode): Promise<GoodGuests> {
-  const guests = node.run(node.guest, "good-guest.ts", "eth0", GATEWAY);
+  const guests = node.run("good-guest.ts", GATEWAY);
   await waitFor(() => guests.stdout().includes("ready"), { what: "the guests" });
   return {
     pause: (paused) => guests.write(paused ? "pause\n" : "go on\n"),

@@ -1,14 +1,15 @@
-// A process in a guest's namespace: whole DHCP exchanges, one after the other, by guests that keep to the rules.
+// A process in the node's namespace: whole DHCP exchanges, one after the other, by guests that keep to the rules.
 
 import { argv, stdin, stdout } from "node:process";
 import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
-import { ipv4FromUint, macToBytes, parseMac } from "#core/address/address.ts";
+import { ipv4FromUint, parseMac } from "#core/address/address.ts";
 import { messageTypes } from "#broker/dhcp/message.ts";
 import { options, readOption } from "#broker/dhcp/options.ts";
 import { type Packet, decodePacket } from "#broker/dhcp/packet.ts";
 import { type ClientPacket, clientPacket } from "#test/kit/client-packet.ts";
-import { openWire } from "./wire.ts";
+import { OWN_BRIDGE } from "#test/kit/tap.ts";
+import { openVmPorts } from "#test/kit/vm-ports.ts";
 
 /** Guests that take turns, so that none asks more often than one may. */
 const GUESTS = 6;
@@ -18,8 +19,8 @@ const TRIES = 30;
 const LOOK_EVERY_MS = 2;
 const PAUSE_MS = 300;
 
-const [, , link = "eth0", server = "10.207.0.1"] = argv;
-const wire = openWire(link, true);
+const [, , server = "10.207.0.1"] = argv;
+const wire = openVmPorts(OWN_BRIDGE);
 const addresses = new Map<number, string>();
 const told = { exchanges: 0, failed: 0, repeated: 0, failures: [] as string[] };
 let xid = 0x7000_0000;
@@ -77,10 +78,10 @@ async function ask(
   const bytes = clientPacket({ ...packet, mac, xid });
   for (let attempt = 1; attempt <= TRIES; attempt += 1) {
     if (attempt > 1) told.repeated += 1;
-    wire.send(macToBytes(mac), bytes, source);
+    wire.send(mac, bytes, source);
     const end = performance.now() + PATIENCE_MS;
     while (performance.now() < end) {
-      for (let heard = wire.next(); heard !== undefined; heard = wire.next()) {
+      for (let heard = wire.hear(); heard !== undefined; heard = wire.hear()) {
         const reply = decodePacket(heard);
         if (typeof reply === "string" || reply.xid !== xid) continue;
         const type = readOption(reply.options, options.messageType);

@@ -35,6 +35,12 @@ export interface BridgeLocation {
   readonly bridge: string;
 }
 
+/** For a process that runs in the node's namespace. */
+export const OWN_BRIDGE: BridgeLocation = {
+  namespace: { path: "/proc/self/ns/net" },
+  bridge: "cni0",
+};
+
 /** Disposing deletes the tap. A persistent tap (`ip tuntap add`) stays and loses its carrier. */
 export interface Tap extends Disposable {
   readonly name: string;

@@ -97,7 +97,7 @@ async function killedAdd(
 const macOf = (number: number): Mac =>
   `02:cb:40:00:00:${number.toString(16).padStart(2, "0")}` as Mac;
 
-/** One conversation of a guest: it boots, renews, or gives back. */
+/** One conversation of a guest: it boots, renews, releases its address, or is deleted. */
 export async function guestCall(caller: Caller, number: number): Promise<void> {
   const { world, random } = caller;
   const { book, wire } = world;
@@ -105,6 +105,13 @@ export async function guestCall(caller: Caller, number: number): Promise<void> {
   const holder = guest(mac);
   const entry = book.entry(holder);
   if (entry?.state === "held" && entry.ip !== undefined) {
+    if (random.chance(0.25)) {
+      // The broker may reuse the address early. The VM returns on a new tap.
+      count(caller, "deleted with its tap");
+      book.leaving(holder);
+      wire.unplug(mac);
+      return;
+    }
     if (random.chance(0.5)) {
       count(caller, "release");
       book.leaving(holder);
