@@ -239,7 +239,7 @@ function startDhcp(parts: Services, now: () => number, pool: Pool) {
         void parts.effects.reply([verb], () => void heard.push(reply));
       },
     },
-    leasing: parts.guests,
+    leasing: parts.vms,
     settings: dhcpSettings({ serverId: GATEWAY, subnet, leaseSeconds: LEASE_SECONDS }),
     now,
     random: () => 0.5,

@@ -9,10 +9,13 @@ import { parseArgs } from "node:util";
 import { plantedInCore } from "./planted-in-core.ts";
 import { plantedInJournal } from "./planted-in-journal.ts";
 import { type Edit, type Planted, plantedInBroker } from "./planted.ts";
+import { plantedInVms } from "./vms/planted.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
 /** What the torture run needs of the tree. */
 const COPIED = [
+  "api",
+  "config",
   "core",
   "broker",
   "journal",
@@ -44,10 +47,13 @@ const folder = mkdtempSync(join(tmpdir(), "planted-"));
 try {
   for (const name of COPIED) cpSync(join(ROOT, name), join(folder, name), { recursive: true });
   symlinkSync(join(ROOT, "node_modules"), join(folder, "node_modules"));
-  const sound = torture();
-  if (sound.words !== "") throw new Error(`the tree fails as it is: ${sound.words}`);
-  const planted = [...plantedInBroker, ...plantedInCore, ...plantedInJournal];
-  for (const one of planted.filter(({ bug }) => bug.includes(values.only))) {
+  const all = [...plantedInBroker, ...plantedInCore, ...plantedInJournal, ...plantedInVms];
+  const planted = all.filter(({ bug }) => bug.includes(values.only));
+  for (const ofVms of new Set(planted.map((one) => plantedInVms.includes(one)))) {
+    const sound = torture(ofVms);
+    if (sound.words !== "") throw new Error(`the tree fails as it is: ${sound.words}`);
+  }
+  for (const one of planted) {
     const { caught, after, words } = judge(one);
     process.stdout.write(
       `${caught ? "caught" : "MISSED"}  ${String(after).padStart(6)}  ${one.bug}\n${" ".repeat(16)}${words}\n`,
@@ -58,11 +64,12 @@ try {
   rmSync(folder, { recursive: true, force: true });
 }
 
-function judge({ edits }: Planted): Verdict {
+function judge(planted: Planted): Verdict {
+  const { edits } = planted;
   const before = edits.map(({ file }) => [file, readFileSync(join(folder, file), "utf8")] as const);
   for (const one of edits) plant(one);
   try {
-    return torture();
+    return torture(plantedInVms.includes(planted));
   } finally {
     for (const [file, text] of before) writeFileSync(join(folder, file), text);
   }
@@ -78,8 +85,8 @@ function plant({ file, find, put }: Edit): void {
   );
 }
 
-function torture(): Verdict {
-  const wanted = ["--seed", String(SEED), "--operations", values.operations, "--whole"];
+function torture(ofVms: boolean): Verdict {
+  const wanted = ["--seed", String(SEED), "--operations", values.operations];
   // Whatever ends this process ends the run as well: a stuck one heeds no other signal.
   const { status, stdout, stderr } = spawnSync(
     "setpriv",
@@ -87,7 +94,7 @@ function torture(): Verdict {
       "--pdeathsig",
       "KILL",
       process.execPath,
-      join(folder, "test/torture/in-process.ts"),
+      ...(ofVms ? ["test/torture/vms/run.ts"] : ["test/torture/in-process.ts", "--whole"]),
       ...wanted,
     ],
     { cwd: folder, encoding: "utf8", timeout: LIMIT_MS, killSignal: "SIGKILL" },

@@ -1,0 +1,277 @@
+// One node on which VMs start, stop, resume, change ports and MACs and are deleted, over restarts of broker and host.
+
+import assert from "node:assert/strict";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { sweep } from "#broker/leasing/sweeper.ts";
+import { guardSets } from "#broker/node/guard-rules.ts";
+import { type Ip, type Mac, macFromBytes } from "#core/address/address.ts";
+import { decideReserve, decideUnreserve } from "#core/decide/reserve.ts";
+import { decideReleaseMac } from "#core/decide/vm-leases.ts";
+import { DAY, MINUTE, SECOND } from "#core/time.ts";
+import { START, container, pool, stamp } from "#test/core/lease-fixtures.ts";
+import { MemoryDisk } from "#test/kit/memory-disk.ts";
+import { randomFrom } from "#test/torture/random.ts";
+import { type Host, startVmBroker } from "./broker.ts";
+import { bootKernel } from "./kernel.ts";
+import { VmModel } from "./model.ts";
+
+const KINDS = [
+  "tap",
+  "tap",
+  "persistent tap",
+  "persistent tap",
+  "cocoon bridge",
+  "cocoon dhcp",
+  "cocoon cni",
+] as const;
+
+interface Vm {
+  readonly kind: (typeof KINDS)[number];
+  readonly id: string;
+  readonly name: string | undefined;
+  readonly mac: Mac;
+  readonly secondMac: Mac;
+  /** 0 while the VM is stopped. */
+  port: number;
+  /** The addresses that the guest believes it has. */
+  readonly ips: Map<Mac, Ip>;
+}
+
+/** `tick` advances the process's timers. Each step is added to `trace`. */
+export async function runVmEpisode(
+  seed: number,
+  steps: number,
+  tick: (time: number) => void,
+  trace: string[],
+) {
+  const random = randomFrom(seed);
+  const [subnet, size] = random.pick([
+    ["10.9.0.0/29", 5],
+    ["10.9.0.0/28", 13],
+  ] as const);
+  const disk = new MemoryDisk({ random: () => random.real() });
+  const host: Host = {
+    pool: pool(subnet),
+    cocoon: new Map(),
+    kernel: bootKernel(),
+    disk,
+    bootId: "first",
+    now: START,
+  };
+  const model = new VmModel(size);
+  const vms = new Map<number, Vm>();
+  let idleTaps: number[] = [];
+  let serial = 0;
+  let broker = await startVmBroker(host);
+  const running = () => [...vms.values()].filter(({ port }) => port !== 0);
+  const nextStamp = () => stamp(++serial, host.bootId);
+
+  /** The broker receives the kernel's notifications and Cocoon's list. */
+  async function settle(time = 100) {
+    for (let round = 0; round < 2; round++) {
+      await nextTurn();
+      tick(time);
+    }
+    await nextTurn();
+    await broker.readCocoon();
+  }
+
+  function create(slot: number): Vm {
+    const kind = random.pick(KINDS);
+    const id = String(++serial).padEnd(26, "A");
+    const name = kind.startsWith("cocoon") ? `vm-${slot}` : undefined;
+    const macOf = (nic: number) => macFromBytes(Uint8Array.of(2, nic, 0, 0, serial >> 8, serial));
+    if (name !== undefined) host.cocoon.set(id, name);
+    return { kind, id, name, mac: macOf(0), secondMac: macOf(1), port: 0, ips: new Map() };
+  }
+
+  /** Renews a remembered address, and starts over after a NAK. */
+  async function dhcp(port: number, mac: Mac, remembered?: Ip) {
+    const bind = async (ip: Ip, mode: "renewing" | "selecting") =>
+      (await broker.dhcp.bind({ mac, ip, mode, seconds: DAY / SECOND }, port)).kind;
+    const renewal = remembered && (await bind(remembered, "renewing"));
+    assert.notEqual(renewal, "silent", `${mac} got neither ACK nor NAK`);
+    if (renewal === "bound") return remembered;
+    const offer = await broker.dhcp.offer({ mac }, port);
+    return offer.kind === "offer" && (await bind(offer.ip, "selecting")) === "bound"
+      ? offer.ip
+      : undefined;
+  }
+
+  async function ask(vm: Vm, mac: Mac) {
+    const ip = await dhcp(vm.port, mac, vm.ips.get(mac));
+    model.judge({ ...vm, first: vm.mac, mac }, ip);
+    if (ip === undefined) vm.ips.delete(mac);
+    else vm.ips.set(mac, ip);
+  }
+
+  async function start(vm: Vm) {
+    const { kernel } = host;
+    const { kind, id, mac } = vm;
+    const netns = `/run/netns/cocoon-${id}`;
+    if (kind === "tap") vm.port = kernel.addTap();
+    else if (kind === "persistent tap")
+      vm.port = idleTaps.splice(random.below(idleTaps.length), 1)[0] ?? kernel.addTap();
+    else
+      vm.port =
+        kind === "cocoon bridge"
+          ? kernel.addTap(`bt${id.slice(0, 8)}-0`)
+          : kernel.addVeth(netns, mac);
+    kernel.setCarrier(vm.port, true);
+    // The request may overtake the notification of its port.
+    await (random.chance(0.5) ? settle() : broker.readCocoon());
+    model.vacate(vm.port, host.now, mac);
+    if (kind === "cocoon cni") {
+      const owner = container(id);
+      await broker.cni.detach({ ...owner, stamp: nextStamp() });
+      const attachment = { netns, stamp: nextStamp() };
+      const outcome = await broker.cni.attach({
+        owner,
+        attachment,
+        pool: host.pool,
+        requested: [...vm.ips.values()],
+        strict: false,
+      });
+      model.judge(
+        { ...vm, first: mac },
+        outcome.kind === "attached" ? outcome.leases[0]?.ip : undefined,
+      );
+      if (outcome.kind === "refused") return stop(vm);
+    }
+    // A cold boot, or else a resume from a snapshot.
+    if (random.chance(0.5)) vm.ips.clear();
+    await ask(vm, mac);
+    if (vm.ips.has(vm.secondMac)) await useSecondMac(vm);
+  }
+
+  async function useSecondMac(vm: Vm) {
+    if (vm.name !== undefined) return;
+    // An additional MAC gets no address that still cools.
+    await pass(3 * MINUTE);
+    await ask(vm, vm.secondMac);
+  }
+
+  function stop(vm: Vm) {
+    if (vm.kind === "persistent tap") {
+      host.kernel.setCarrier(vm.port, false);
+      idleTaps.push(vm.port);
+    } else {
+      host.kernel.remove(vm.port);
+      model.vacate(vm.port, host.now);
+    }
+    vm.port = 0;
+  }
+
+  async function remove(vm: Vm, slot: number) {
+    if (vm.port !== 0) stop(vm);
+    vms.delete(slot);
+    if (model.reserved.has(vm.mac) && random.chance(0.8)) await toggleReservation(vm);
+    const isReleased = random.chance(0.3);
+    if (isReleased)
+      await broker.leasing.submit("FORGET", (ledger, moment) =>
+        decideReleaseMac(ledger, vm.mac, moment, "vm-deleted"),
+      );
+    if (host.cocoon.delete(vm.id) || isReleased) model.claims.delete(vm.mac);
+  }
+
+  async function toggleReservation({ name, mac }: Vm) {
+    const before = model.reserved.get(name ?? mac);
+    if (before !== undefined) {
+      model.reserved.delete(name ?? mac);
+      return void (await broker.leasing.submit("RESERVE", (ledger) =>
+        decideUnreserve(ledger, before),
+      ));
+    }
+    const holder =
+      name === undefined ? ({ kind: "mac", name: mac } as const) : ({ kind: "vm", name } as const);
+    const outcome = await broker.leasing.submit("RESERVE", (ledger) =>
+      decideReserve(ledger, host.pool, { holder }),
+    );
+    if (outcome instanceof Error)
+      assert(model.free() === 0 && !model.claims.has(mac), outcome.message);
+    else model.reserved.set(holder.name, outcome.ip);
+  }
+
+  async function impersonate(vm: Vm) {
+    const victims = [...model.claims.values()].filter(({ first }) => first !== vm.mac);
+    if (victims.length === 0) return;
+    const { mac, ip } = random.pick(victims);
+    await broker.dhcp.release({ mac, ip }, vm.port);
+    assert.equal(await dhcp(vm.port, mac), undefined, `${vm.mac} was served as ${mac}`);
+  }
+
+  async function pass(time: number) {
+    host.now += time;
+    await sweep(broker.leasing);
+  }
+
+  /** Running VMs renew. The leases of the others expire, unless Cocoon knows them. */
+  async function passDays() {
+    for (let round = 0; round < 4; round++) {
+      for (const vm of running()) for (const mac of vm.ips.keys()) await ask(vm, mac);
+      await pass(DAY / 3);
+    }
+    for (const { mac, name } of model.claims.values())
+      if (name === undefined && !running().some(({ ips }) => ips.has(mac)))
+        model.claims.delete(mac);
+  }
+
+  async function restart(reboot: boolean) {
+    // The first MAC of a VM that got no address reaches the kernel only with the periodic upkeep.
+    await settle(10 * SECOND);
+    await broker.stop();
+    host.disk = reboot ? host.disk.cutPower() : host.disk.killProcess();
+    if (reboot) {
+      Object.assign(host, { kernel: bootKernel(), bootId: `boot-${++serial}` });
+      for (const vm of vms.values()) vm.port = 0;
+      idleTaps = [];
+      model.reboot();
+    } else for (const vm of running()) if (random.chance(0.2)) stop(vm);
+    broker = await startVmBroker(host);
+  }
+
+  const actions = {
+    start,
+    stop,
+    remove,
+    useSecondMac,
+    impersonate,
+    toggleReservation,
+    passDays,
+    renew: (vm: Vm) => ask(vm, vm.mac),
+    restart: () => restart(false),
+    reboot: () => restart(true),
+  };
+  for (let step = 0; step < steps; step++) {
+    const slot = random.below(size + 1);
+    const vm = vms.get(slot) ?? create(slot);
+    vms.set(slot, vm);
+    const rare = [
+      "toggleReservation",
+      "toggleReservation",
+      "restart",
+      "restart",
+      "passDays",
+      "reboot",
+    ] as const;
+    const usual =
+      vm.port === 0
+        ? (["start", "start", "start", "remove"] as const)
+        : (["stop", "stop", "remove", "remove", "renew", "useSecondMac", "impersonate"] as const);
+    const action = random.pick<keyof typeof actions>(random.chance(0.12) ? rare : usual);
+    trace.push(`${action} ${vm.mac} (${vm.kind}, port ${vm.port})`);
+    host.now += SECOND;
+    await actions[action](vm, slot);
+    await settle();
+    for (const { port, ips } of running())
+      for (const [mac, ip] of ips) {
+        assert.equal(model.claims.get(mac)?.ip, ip, `${mac} runs with ${ip}, which it has lost`);
+        assert(
+          host.kernel.has(guardSets.addresses, port, mac, ip),
+          `the source check drops ${mac} with its ${ip}`,
+        );
+      }
+  }
+  await broker.stop();
+  return model.counts;
+}

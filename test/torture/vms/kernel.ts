@@ -1,0 +1,118 @@
+// The links and nftables sets of one boot, in memory. Like the kernel, it refuses to delete an element that is missing.
+
+import type { PortKernel, PortLink, SetName } from "#broker/node/port-kernel.ts";
+import type { Mac } from "#core/address/address.ts";
+
+const BRIDGE = 1;
+const PLAIN = {
+  mac: undefined,
+  bridge: BRIDGE,
+  carrier: false,
+  epoch: 0,
+  isolated: false,
+  learning: true,
+  peerIndex: undefined,
+  peerNamespace: undefined,
+};
+
+export function bootKernel() {
+  const links = new Map<number, PortLink>();
+  links.set(BRIDGE, {
+    ...PLAIN,
+    index: BRIDGE,
+    name: "cni0",
+    kind: "bridge",
+    bridge: undefined,
+    mac: "02:ff:00:00:00:01" as Mac,
+  });
+  /** By the number of their namespace, which is the index of their port. */
+  const peers = new Map<number, PortLink>();
+  const namespaces = new Map<string, number>();
+  const sets = new Map<string, Set<string>>();
+  const setOf = ({ table, set }: SetName) => sets.get(`${table} ${set}`);
+  let changed = new Set<number>();
+  let lastIndex = BRIDGE;
+  let notify: (() => void) | undefined;
+
+  function update(index: number, change: Partial<PortLink> | undefined) {
+    const link = links.get(index);
+    if (link === undefined || change === undefined) links.delete(index);
+    else links.set(index, { ...link, ...change });
+    changed.add(index);
+    notify?.();
+    notify = undefined;
+  }
+
+  const calls: PortKernel = {
+    links: {
+      all: () => [...links.values()],
+      read: (index, namespace) =>
+        namespace === undefined ? links.get(index) : peers.get(namespace),
+      changes() {
+        const read = changed;
+        changed = new Set();
+        return read;
+      },
+      isolate: (index) => update(index, { isolated: true }),
+      forward: () => undefined,
+    },
+    sets: {
+      change(changes) {
+        for (const { op, set, keys } of changes)
+          for (const key of keys)
+            if (!setOf(set)?.[op](key)) throw new Error(`cannot ${op} ${key} in ${set.set}`);
+      },
+      keys: (set) => setOf(set)?.values().toArray(),
+      writers: () => 0,
+    },
+    logs: undefined,
+    onceInput: (action) => void (notify = action),
+    learnedPort: () => undefined,
+    sendArpReply: () => undefined,
+    scan: async () => undefined,
+  };
+
+  return {
+    calls,
+    namespaces,
+    has: (set: SetName, ...fields: unknown[]) => setOf(set)?.has(fields.join(" . ")) === true,
+    /** Reads the sets from a text for nft. */
+    async write(text: string) {
+      sets.clear();
+      let table = "";
+      for (const line of text.split("\n")) {
+        table = /^table \S+ (\S+) \{/.exec(line)?.[1] ?? table;
+        const set = /^ +set (\S+)/.exec(line)?.[1];
+        if (set !== undefined)
+          sets.set(
+            `${table} ${set}`,
+            new Set(/elements = \{ (.*?) \}/.exec(line)?.[1]?.split(", ")),
+          );
+      }
+    },
+    addTap(name = `tap${lastIndex}`) {
+      links.set(++lastIndex, { ...PLAIN, index: lastIndex, name, kind: "tun" });
+      return lastIndex;
+    },
+    addVeth(namespace: string, mac: Mac) {
+      const index = ++lastIndex;
+      links.set(index, {
+        ...PLAIN,
+        index,
+        name: `veth${index}`,
+        kind: "veth",
+        peerIndex: 2,
+        peerNamespace: index,
+      });
+      peers.set(index, { ...PLAIN, index: 2, name: "eth0", kind: "veth", mac });
+      namespaces.set(namespace, index);
+      return index;
+    },
+    setCarrier: (index: number, carrier: boolean) =>
+      update(index, { carrier, epoch: (links.get(index)?.epoch ?? 0) + Number(carrier) }),
+    remove(index: number) {
+      for (const [path, id] of namespaces) if (id === index) namespaces.delete(path);
+      update(index, undefined);
+    },
+  };
+}

@@ -1,0 +1,95 @@
+// Which MAC may count on which address, derived from the broker's answers and the host's events, never from the ledger.
+
+import assert from "node:assert/strict";
+import type { Ip, Mac } from "#core/address/address.ts";
+
+export interface Request {
+  readonly mac: Mac;
+  /** The first MAC of the VM. */
+  readonly first: Mac;
+  /** Set if Cocoon knows the VM. */
+  readonly name: string | undefined;
+  readonly port: number;
+}
+
+interface Claim extends Request {
+  readonly ip: Ip;
+  port: number;
+  /** When the port vanished or got another VM in this boot. */
+  departedAt?: number | undefined;
+}
+
+export class VmModel {
+  readonly claims = new Map<Mac, Claim>();
+  /** By MAC or VM name. */
+  readonly reserved = new Map<string, Ip>();
+  readonly counts = { served: 0, reused: 0, unserved: 0, reserved: 0 };
+  readonly #size: number;
+
+  constructor(size: number) {
+    this.#size = size;
+  }
+
+  /** Addresses without a claim or a reservation. */
+  free(): number {
+    return (
+      this.#size -
+      new Set([...this.reserved.values(), ...this.claims.values().map(({ ip }) => ip)]).size
+    );
+  }
+
+  #reusable(): Claim[] {
+    const reserved = new Set(this.reserved.values());
+    return [...this.claims.values()].filter(
+      ({ departedAt, name, ip }) =>
+        departedAt !== undefined && name === undefined && !reserved.has(ip),
+    );
+  }
+
+  /** The port vanished, or now has the VM with that first MAC. */
+  vacate(port: number, now: number, first?: Mac): void {
+    for (const claim of this.claims.values())
+      if (claim.port === port && claim.first !== first) claim.departedAt ??= now;
+  }
+
+  reboot(): void {
+    for (const claim of this.claims.values())
+      Object.assign(claim, { port: 0, departedAt: undefined });
+  }
+
+  /** Checks what a well-behaved VM on a working port got. */
+  judge(request: Request, ip: Ip | undefined): void {
+    const { mac, first, name } = request;
+    const reserved = this.reserved.get(name ?? mac);
+    const own = this.claims.get(mac)?.ip ?? reserved;
+    const reusable = this.#reusable();
+    const free = this.free();
+    if (own !== undefined) assert.equal(ip, own, `${mac} got ${ip} in place of its own ${own}`);
+    else {
+      const isAvailable =
+        mac === first ? free + reusable.length > 0 : free > Math.ceil(this.#size / 10);
+      assert.equal(
+        ip !== undefined,
+        isAvailable,
+        `${mac} got ${ip} with ${free} free and ${reusable.length} reusable addresses`,
+      );
+    }
+    this.counts[ip === undefined ? "unserved" : "served"]++;
+    if (ip === undefined) return;
+    if (ip === reserved) this.counts.reserved++;
+    else assert(![...this.reserved.values()].includes(ip), `${mac} got ${ip}, which is reserved`);
+    const other = this.claims.values().find((claim) => claim.ip === ip && claim.mac !== mac);
+    if (other !== undefined) {
+      assert(free === 0 && reusable.includes(other), `${mac} got ${ip}, which ${other.mac} holds`);
+      const longest = Math.min(...reusable.map(({ departedAt = 0 }) => departedAt));
+      assert.equal(
+        other.departedAt,
+        longest,
+        `${ip} was not the lease whose port was gone longest`,
+      );
+      this.claims.delete(other.mac);
+      this.counts.reused++;
+    }
+    this.claims.set(mac, { ...request, ip });
+  }
+}

@@ -1,0 +1,55 @@
+// Bugs to plant in the handling of VMs.
+
+import { type Planted, edit } from "#test/torture/planted.ts";
+
+const bug = (text: string, file: string, find: string, put: string): Planted => ({
+  bug: `VMs: ${text}`,
+  edits: [edit(file, find, put)],
+});
+
+export const plantedInVms: readonly Planted[] = [
+  bug("deleted VMs fill the pool", "broker/leasing/early-reuse.ts", "full.length === 1", "false"),
+  bug(
+    "the newest departure is reused first",
+    "broker/leasing/early-reuse.ts",
+    "this.ports.departed()",
+    "[...this.ports.departed()].reverse()",
+  ),
+  bug(
+    "a stopped Cocoon VM's lease is reused",
+    "core/decide/vm-leases.ts",
+    "cocoon === undefined &&",
+    "",
+  ),
+  bug(
+    "a stopped Cocoon VM's lease expires",
+    "core/decide/sweep.ts",
+    "cocoon === undefined",
+    "true",
+  ),
+  bug(
+    "a reboot frees a Cocoon VM's address",
+    "core/decide/liveness.ts",
+    "!isCocoonVm(lease)",
+    "true",
+  ),
+  bug(
+    "a cooling reserved address goes to another VM",
+    "core/decide/choose-address.ts",
+    "ledger.reservations.at(ip) === undefined",
+    "true",
+  ),
+  bug(
+    "an additional MAC takes the last tenth",
+    "core/decide/guest-address.ts",
+    "!hasSpare(ledger, pool)",
+    "false",
+  ),
+  bug(
+    "CNI and DHCP give two addresses",
+    "broker/leasing/vm-leasing.ts",
+    "container !== undefined &&",
+    "false &&",
+  ),
+  bug("a deleted VM keeps its lease", "broker/vms/cocoon-watch.ts", "missing.length === 0", "true"),
+];

@@ -1,0 +1,36 @@
+// The torture of VM life cycles. No address has two holders, and a well-behaved VM gets an address while one is available.
+// node test/torture/vms/run.ts [--operations n] [--seed n]
+
+import { mock } from "node:test";
+import { parseArgs } from "node:util";
+import { testSeed } from "#test/kit/seed.ts";
+import { episodeSeed } from "#test/torture/random.ts";
+import { runVmEpisode } from "./episode.ts";
+
+const EPISODE = 200;
+
+const { values } = parseArgs({
+  options: { operations: { type: "string", default: "20000" }, seed: { type: "string" } },
+});
+const seed = Number(values.seed ?? testSeed());
+const totals: Record<string, number> = {};
+mock.timers.enable({ apis: ["setTimeout"] });
+for (let done = 0; done < Number(values.operations); done += EPISODE) {
+  const trace: string[] = [];
+  try {
+    const counts = await runVmEpisode(
+      episodeSeed(seed, done),
+      EPISODE,
+      (time) => mock.timers.tick(time),
+      trace,
+    );
+    for (const [name, count] of Object.entries(counts)) totals[name] = (totals[name] ?? 0) + count;
+  } catch (thrown) {
+    process.stdout.write(
+      `${trace.join("\n")}\nafter ${done + trace.length} operations: ${String(thrown)}\n`,
+    );
+    process.exitCode = 1;
+    break;
+  }
+}
+process.stdout.write(`${JSON.stringify(totals)}\n`);
