@@ -57,7 +57,7 @@ export interface VmDirectory {
 
 export interface VmPorts extends PortKnowledge {
   /** The port of a MAC that is present. */
-  portOf?(mac: Mac): ArrivalPort | undefined;
+  portOf(mac: Mac): ArrivalPort | undefined;
 }
 
 type Guests = ReturnType<typeof createGuests>;
@@ -180,9 +180,7 @@ export function createVmLeasing({ leasing, pool, closed, guests }: VmLeasingOpti
     reuseOne: (asked) => reuse.reuseOne(asked),
     async interfaceOf(lease) {
       if (isOfContainer(lease)) return vmOfAttachment(lease.owner, lease.attachment);
-      return isOfGuest(lease)
-        ? (await behind(lease.mac, ports?.portOf?.(lease.mac)))?.vm
-        : undefined;
+      return isOfGuest(lease) ? (await behind(lease.mac, ports?.portOf(lease.mac)))?.vm : undefined;
     },
     usePorts(given) {
       ports = given;

@@ -7,6 +7,7 @@ import {
   reservationRequest,
 } from "#api/reservations.ts";
 import type { Effects } from "#broker/leasing/effect-handlers.ts";
+import type { VmLeasing } from "#broker/leasing/vm-leasing.ts";
 import type { Leasing } from "#broker/leasing/writer.ts";
 import { type Ip, ipv4ToUint, isStationMac, parseIp, parseMac } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
@@ -17,7 +18,7 @@ import {
   describeUser,
   leasesByHolder,
 } from "#core/decide/reserve.ts";
-import { BrokerError } from "#core/errors.ts";
+import { BrokerError, hasCode } from "#core/errors.ts";
 import { type Reservation, holderKey } from "#core/ledger/reservations.ts";
 import { userOf } from "#core/ledger/vm.ts";
 import { isOfPool } from "#core/space/pool.ts";
@@ -26,12 +27,13 @@ export interface ReservationOptions {
   readonly leasing: Leasing;
   readonly effects: Pick<Effects, "reply">;
   readonly pool: Pool;
+  readonly vms: Pick<VmLeasing, "reuseOne">;
   /** Whether Cocoon's daemon supplies VM names now. */
   readonly hasVmNames: () => boolean;
 }
 
 export function createReservationHandlers(options: ReservationOptions): ReservationHandlers {
-  const { leasing, effects, pool } = options;
+  const { leasing, effects, pool, vms } = options;
   return {
     list: () =>
       [...leasing.ledger.reservations.all()]
@@ -39,9 +41,11 @@ export function createReservationHandlers(options: ReservationOptions): Reservat
         .map(viewer(options)),
     async add(body, send) {
       const request = readRequest(body);
-      const outcome = await leasing.submit("RESERVE", (ledger) =>
-        decideReserve(ledger, pool, request),
-      );
+      const reserve = (): Promise<Reservation | BrokerError> =>
+        leasing.submit("RESERVE", (ledger) => decideReserve(ledger, pool, request));
+      let outcome = await reserve();
+      while (hasCode(outcome, "pool-exhausted") && (await vms.reuseOne(pool)))
+        outcome = await reserve();
       if (outcome instanceof BrokerError) throw outcome;
       await effects.reply(["RESERVE"], () => send(viewer(options)(outcome)));
     },

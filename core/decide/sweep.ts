@@ -29,12 +29,18 @@ export function decideSweep(ledger: Ledger, moment: DecisionTime): Decision<Swep
   return draft.decision({ more: ended.length === SWEEP_LIMIT });
 }
 
-/** While Cocoon knows a VM, each of its interfaces keeps one address, renewed or not: the one that it got last. */
-const isKeptForVm = (ledger: Ledger, { cocoon, sequence }: GuestLease): boolean =>
-  cocoon !== undefined &&
-  !ledger
-    .heldByVm(cocoon.id)
-    .some((other) => other.cocoon?.nic === cocoon.nic && other.sequence > sequence);
+/**
+ * While Cocoon knows a VM, the first and the newest lease of each interface do not expire. One of them is the VM's own, whether
+ * the guest has changed its MAC or runs containers with further MACs.
+ */
+function isKeptForVm(ledger: Ledger, { cocoon, sequence }: GuestLease): boolean {
+  if (cocoon === undefined) return false;
+  const all = ledger.heldByVm(cocoon.id).filter((lease) => lease.cocoon?.nic === cocoon.nic);
+  return (
+    all.every((lease) => lease.sequence >= sequence) ||
+    all.every((lease) => lease.sequence <= sequence)
+  );
+}
 
 function end(draft: Draft, lease: Lease, moment: DecisionTime): void {
   if (lease.state === "leased") {

@@ -83,12 +83,12 @@ test("leases are named when Cocoon lists their VMs later, and end when it delete
     .toEqual(["cooling", "leased", "cooling", "leased"]);
 });
 
-test("a stopped VM keeps its newest address through a full pool, expiry and a broken daemon", async () => {
+test("a stopped VM keeps its first and newest address through a full pool, expiry and a broken daemon", async () => {
   await using node = await cocoonNode();
   node.daemon.add(A, "db");
   await node.look();
-  for (const guest of [2, 3, 4, 5, 6]) await node.boot(guest, guest < 4 ? tapOf(A) : undefined);
-  node.depart(2, 3);
+  for (const guest of [2, 3, 4, 5, 6]) await node.boot(guest, guest < 5 ? tapOf(A) : undefined);
+  node.depart(2, 3, 4);
   expect(await node.boot(7)).toBe("exhausted");
   node.daemon.state.healthy = false;
   await node.look();
@@ -98,7 +98,8 @@ test("a stopped VM keeps its newest address through a full pool, expiry and a br
     await expect(node.look()).rejects.toThrow("not a list of VMs");
   }
   await node.pass(9 * DAY);
-  expect([2, 3].map((last) => node.ledger.lease(address(last))?.state)).toEqual([
+  expect([2, 3, 4].map((last) => node.ledger.lease(address(last))?.state)).toEqual([
+    "leased",
     "cooling",
     "leased",
   ]);

@@ -29,11 +29,11 @@ describe("early reuse", () => {
     expect(await node.request(4, address(4), "renewing")).toBe("refused");
   });
 
-  test("serves VMs and pods that come together", async () => {
+  test("serves a VM, a pod and a reservation that come together", async () => {
     const node = await filled();
     node.depart(2, 3, 4, 5);
     expect(node.containers.available(pool())).toBeGreaterThan(0n);
-    const given = await Promise.all([node.boot(7), node.add("pod"), node.boot(8)]);
+    const given = await Promise.all([node.boot(7), node.add("pod"), node.reserve(8)]);
     expect(new Set(given)).toEqual(new Set([2, 3, 4].map(address)));
     expect(node.ledger.heldByGuest(mac(5))).toHaveLength(1);
   });
@@ -114,6 +114,7 @@ describe("a reservation", () => {
   test("moves a running VM only when it restarts its network", async () => {
     const node = await filled([2]);
     await node.reserve(2, address(5));
+    expect(node.reservations.list()[0]?.detail).toContain(`keeps ${address(2)}`);
     expect(await node.request(2, address(2), "renewing")).toBe("bound");
     expect(await node.request(2, address(2), "init-reboot")).toBe("refused");
     expect(await node.boot(2)).toBe(address(5));
@@ -138,6 +139,7 @@ describe("a reservation", () => {
   test("whose address is quarantined leaves its VM an ordinary address", async () => {
     const node = await filled([2]);
     await node.vms.decline({ mac: mac(2), ip: await node.reserve(2) });
+    expect(node.reservations.list()[0]?.state).toBe("unavailable");
     expect(await node.boot(2)).toBe(address(3));
   });
 

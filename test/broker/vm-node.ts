@@ -9,7 +9,7 @@ import { CocoonWatch } from "#broker/vms/cocoon-watch.ts";
 import { createPeerIdentity } from "#broker/vms/peer-identity.ts";
 import { type Ip, type Mac, ip } from "#core/address/address.ts";
 import type { BindMode } from "#core/decide/guest.ts";
-import { decideReserve } from "#core/decide/reserve.ts";
+import { createReservationHandlers } from "#broker/vms/reservation-handlers.ts";
 import { START, addressesOf, container, mac, pool, stamp } from "#test/core/lease-fixtures.ts";
 import { startCocoonDaemon } from "#test/kit/cocoon-daemon.ts";
 import { quietTelemetry, servicesOn } from "#test/kit/services-on.ts";
@@ -39,6 +39,11 @@ export function vmNode() {
     closed: () => undefined,
     routeStands: async () => true,
   });
+  const reservations = createReservationHandlers({
+    ...services,
+    pool: pool(),
+    hasVmNames: () => true,
+  });
   const request = async (guest: number, wanted: Ip, mode: BindMode, additional = false) =>
     (
       await vms.bind({
@@ -55,6 +60,7 @@ export function vmNode() {
     filter,
     containers,
     request,
+    reservations,
     /** Returns the address, or why there is none. */
     async boot(guest: number, port: ArrivalPort = { name: "tap" }, additional = false) {
       present.set(mac(guest), port);
@@ -83,17 +89,13 @@ export function vmNode() {
       )[0];
     },
     /** For a VM's name, or a guest's number. */
-    async reserve(name: string | number, wanted?: Ip) {
-      const holder =
-        typeof name === "string"
-          ? ({ kind: "vm", name } as const)
-          : ({ kind: "mac", name: mac(name) } as const);
-      const outcome = await leasing.submit("RESERVE", (ledger) =>
-        decideReserve(ledger, pool(), { holder, ip: wanted }),
-      );
-      if (outcome instanceof Error) throw outcome;
-      return outcome.ip;
-    },
+    reserve: (name: string | number, wanted?: Ip) =>
+      new Promise<Ip>((resolve, reject) => {
+        const holder = typeof name === "string" ? { vm: name } : { mac: mac(name) };
+        reservations
+          .add({ ...holder, ip: wanted }, async (added) => resolve(ip(added.ip)))
+          .catch(reject);
+      }),
     async pass(milliseconds: number) {
       now += milliseconds;
       await sweep(leasing);

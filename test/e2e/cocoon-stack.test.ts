@@ -1,11 +1,14 @@
 // What Cocoon and vk-cocoon need from a running broker: the control socket, reservations, and VM names.
 
 import { existsSync } from "node:fs";
-import { readFile, rm, stat, writeFile } from "node:fs/promises";
+import { readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { mac } from "#test/core/lease-fixtures.ts";
 import { askSocket, startBroker } from "#test/kit/broker-process.ts";
+import { startCocoonDaemon } from "#test/kit/cocoon-daemon.ts";
+import { openGuestWire } from "#test/kit/guest-wire.ts";
+import { addressOf, callPlugin } from "#test/kit/plugin-call.ts";
 import { type ServingNode, idleNode, startNode } from "#test/kit/serving-node.ts";
 
 let node: ServingNode;
@@ -80,4 +83,44 @@ test.each([
 ])("bad request %# reserves nothing", async (body) => {
   expect((await node.broker.ask("POST", "/v1/reservations", body)).status).toBe(400);
   expect((await node.broker.ask("GET", "/v1/reservations")).body).toEqual({ reservations: [] });
+});
+
+/** A veth whose other end is in a namespace with the name that Cocoon gives it. */
+async function plugCocoonVm(undo: AsyncDisposableStack, guest: number) {
+  const id = `${process.pid}V${guest}`;
+  const netns = `/var/run/netns/cocoon-${id}`;
+  const { namespace } = await node.plugGuest("vm", mac(guest));
+  await symlink(namespace.path, netns);
+  undo.defer(() => rm(netns));
+  const wire = undo.use(await openGuestWire(namespace, "eth0"));
+  async function boot() {
+    const { ip: requested, serverId = "" } = await wire.ask({ type: "discover", mac: mac(guest) });
+    return (await wire.ask({ type: "request", mac: mac(guest), requested, serverId })).ip;
+  }
+  return { id, netns, boot, unplug: () => namespace.exec(["ip", "link", "del", "eth0"]) };
+}
+
+test("a VM that got its address by CNI gets the same one by DHCP", async () => {
+  await using undo = new AsyncDisposableStack();
+  const { id, netns, boot } = await plugCocoonVm(undo, 3);
+  const given = addressOf(await callPlugin(node, netns, { verb: "ADD", id }));
+  expect(await boot()).toBe(given);
+});
+
+test("a VM is named by Cocoon's daemon, and wakes with a new ID and MAC at its reserved address", async () => {
+  await using undo = new AsyncDisposableStack();
+  const daemon = undo.use(await startCocoonDaemon(beside(node, "cocoond.sock")));
+  const first = await plugCocoonVm(undo, 4);
+  const ip = await first.boot();
+  daemon.add(first.id, "db");
+  await node.broker.kill();
+  await node.broker.start();
+  await expect.poll(() => node.lease(ip)).toMatchObject({ vmID: "db", cocoonID: first.id });
+  expect(await reserve("--vm", "db")).toBe(ip);
+  await first.unplug();
+  daemon.add("WOKENVM2ABCDEFGHIJKLMNOPQR", "db");
+  await node.vms.plug(mac(5), "btWOKENVM2-0");
+  daemon.remove(first.id);
+  await expect.poll(() => node.lease(ip)).toMatchObject({ state: "cooling" });
+  expect(await node.vms.boot(mac(5))).toBe(ip);
 });

@@ -25,7 +25,7 @@ function decorate(plain: Effects): Effects {
   return {
     // Commits without a lease in them, as the mirror's own note of its digest, are no effect of the verb that is meant.
     persist: (cause, changes) =>
-      changes.some(concernsLease)
+      changes.some(concernsLease) || cause.includes("RESERVE")
         ? around("persist", cause, () => plain.persist(cause, changes))
         : plain.persist(cause, changes),
     route: (cause, changes) => around("route", cause, () => plain.route(cause, changes)),
