@@ -27,7 +27,7 @@ afterAll(() => node[Symbol.asyncDispose]());
 test("vk-cocoon finds a VM's lease in leases.json, and releases it by MAC", async () => {
   const ip = await node.vms.boot(mac(0xab));
   await expect.poll(leaseFile).toContain(mac(0xab));
-  await node.vms.unplug(mac(0xab));
+  node.vms.unplug(mac(0xab));
   const path = `/v1/leases/${encodeURIComponent(mac(0xab).toUpperCase())}`;
   expect(await control("GET", path)).toBe(405);
   expect(await node.lease(ip)).toMatchObject({ state: "leased" });
@@ -119,7 +119,7 @@ test("a VM is named by Cocoon's daemon, and wakes with a new ID and MAC at its r
   expect(await reserve("--vm", "db")).toBe(ip);
   await first.unplug();
   daemon.add("WOKENVM2ABCDEFGHIJKLMNOPQR", "db");
-  await node.vms.plug(mac(5), "btWOKENVM2-0");
+  node.vms.plug(mac(5), "btWOKENVM2-0");
   daemon.remove(first.id);
   await expect.poll(() => node.lease(ip)).toMatchObject({ state: "cooling" });
   expect(await node.vms.boot(mac(5))).toBe(ip);
