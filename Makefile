@@ -33,6 +33,7 @@ fresh-machine: setup ## Run `make demo` on bare Debian 12 and 13 systems of the 
 
 torture: setup build ## Torture a node: 1,000,000 operations in process, 20,000 through real processes (as root)
 	@node test/torture/in-process.ts --operations 1000000
+	@node test/torture/vms/run.ts --operations 200000
 	@node test/torture/real.ts --operations 20000
 
 torture-containerd: setup build ## Kill containerd, its shims, its pods and the broker under each other, 1,500 calls (as root)
