@@ -2,6 +2,7 @@
 
 import { Command, CommanderError } from "commander";
 import { daemonCommand } from "#cli/commands/daemon.ts";
+import { logsToJournal } from "#config/journal-stream.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { Context } from "./context.ts";
 import { errorForUser, errorText, wantsData } from "./error-text.ts";
@@ -23,7 +24,9 @@ export async function runCommandLine(argv: readonly string[], context: Context):
       return;
     }
     const error = errorForUser(thrown);
-    context.terminal.err(errorText(error, asData));
+    const text = errorText(error, asData);
+    // `journalctl -p err` must show why a service did not start.
+    context.terminal.err(logsToJournal() ? text.replaceAll(/^(?=.)/gm, "<3>") : text);
     context.exit(exitCodeOf[error.code]);
   }
 }

@@ -15,7 +15,7 @@ export function checkCluster(
     return [
       warning(
         check,
-        `is no member: ${cluster.reason ?? "no reason given"}`,
+        `is not a member: ${cluster.reason ?? "no reason given"}`,
         "remove the cause, and see `cocoon-net store check`; the node then registers by itself",
         cluster.closed === undefined
           ? "the node serves, but the cluster does not see its leases"

@@ -80,7 +80,7 @@ export function checkGoLeftovers({ goLeftovers: commands }: MachineFacts): Findi
 export function checkSetup({ failedSetup }: MachineFacts): Finding {
   const check = "node set-up";
   if (failedSetup === undefined) return ok(check, "unknown: the broker was not asked");
-  if (failedSetup.length === 0) return ok(check, "as it should be");
+  if (failedSetup.length === 0) return ok(check, "complete");
   return problem(
     check,
     failedSetup.map(({ item, detail }) => `${item}: ${detail ?? "failed"}`).join("; "),
@@ -117,7 +117,7 @@ export function checkDefaultNetwork(facts: MachineFacts, config: DoctorConfig): 
   if (kept !== undefined) return warning("default network", keptInWords(kept), AGREEING_COMMAND);
   return warning(
     "default network",
-    `containers use ${first.network} (${first.fileName}), not ours`,
+    `containers use ${first.network} (${first.fileName}), not cocoon-net`,
     networks.some(({ network }) => network === containerNetwork.network)
       ? "name our network in the pod, or remove that file once nothing uses it"
       : whatWritesConflists(facts),
@@ -129,7 +129,7 @@ function whatWritesConflists({ pool, brokerState }: MachineFacts): string {
   if (pool === undefined) return "give the node a pool (cocoon-net adopt), then start the broker";
   return brokerState === "running"
     ? "the broker could not write them: its warning says why"
-    : "start the broker, which writes them: systemctl start cocoon-net";
+    : "start the broker, which writes them: systemctl enable --now cocoon-net";
 }
 
 export function checkRuntime({ runtimes }: MachineFacts): Finding {

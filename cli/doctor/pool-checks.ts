@@ -13,7 +13,7 @@ import { isSecondary } from "./uplink-checks.ts";
 /** Larger whole-subnet pools leave `ips` out of pool.json, which the Go version needs. */
 const GO_LIMIT = 4_096n;
 const RIGHT_SUBNET =
-  "if pool.json is of another subnet, write it anew: cocoon-net init or adopt with the right --subnet (teardown first)";
+  "if pool.json names the wrong subnet, replace it: cocoon-net init or adopt with the right --subnet (teardown first)";
 
 export function checkBridge(
   { bridgeAddresses, bridgePorts, pool }: MachineFacts,
@@ -25,10 +25,11 @@ export function checkBridge(
   const [first, ...more] = bridgeAddresses.filter((one) => !ofBlocks.has(one.split("/")[0] ?? ""));
   const wanted = gatewayPrefix(pool);
   const isFree = first === undefined && bridgePorts.length === 0;
-  if (isFree || (first === wanted && more.length === 0)) return ok(name, "is ours or free to take");
+  if (isFree || (first === wanted && more.length === 0))
+    return ok(name, "is cocoon-net's or unused");
   // As a subnet has it whose addresses can move.
   if (first !== undefined && first === `${pool?.gateway}/32` && more.length === 0)
-    return ok(name, "is ours");
+    return ok(name, "is cocoon-net's");
   if (pool !== undefined && more.length === 0 && first?.split("/")[0] === pool.gateway)
     return problem(
       name,
@@ -38,7 +39,7 @@ export function checkBridge(
     );
   return problem(
     name,
-    `belongs to somebody else, or pool.json is of another subnet: addresses ${bridgeAddresses.join(" ") || "none"}, ports ${bridgePorts.join(" ") || "none"}${wanted === undefined ? "" : `; pool.json says ${wanted}`}`,
+    `belongs to another program, or pool.json names another subnet: addresses ${bridgeAddresses.join(" ") || "none"}, ports ${bridgePorts.join(" ") || "none"}${wanted === undefined ? "" : `; pool.json says ${wanted}`}`,
     `choose another name with --bridge; ${RIGHT_SUBNET}`,
     symptoms.noLease,
   );
@@ -83,8 +84,8 @@ export function checkProvisioning({ pool }: MachineFacts): readonly Finding[] {
       return [
         problem(
           check,
-          `cocoon-net ${command} was cut off: the pool is not to be used`,
-          `run cocoon-net ${command} again: it goes on from there`,
+          `cocoon-net ${command} was interrupted, so the pool cannot be used`,
+          `run cocoon-net ${command} again: it resumes where it stopped`,
           symptoms.noLease,
         ),
       ];
@@ -106,7 +107,7 @@ export function checkProvisioning({ pool }: MachineFacts): readonly Finding[] {
 export function checkPoolFile(facts: MachineFacts, config: DoctorConfig): Finding {
   const { pool, poolFault, addresses } = facts;
   if (poolFault !== undefined)
-    return problem("pool", poolFault, "correct the file, or write it anew with cocoon-net adopt");
+    return problem("pool", poolFault, "correct the file, or replace it with cocoon-net adopt");
   if (pool === undefined)
     return problem(
       "pool",
@@ -118,7 +119,7 @@ export function checkPoolFile(facts: MachineFacts, config: DoctorConfig): Findin
     return problem(
       "pool",
       `the gateway ${pool.gateway} is not in ${pool.subnet}`,
-      "write it anew with cocoon-net adopt",
+      "replace pool.json with cocoon-net adopt",
     );
   const clash = addresses.find(
     ({ nic, ip }) =>

@@ -120,7 +120,7 @@ describe("teardown", () => {
     ];
     const teardown = ["teardown", ...folders, "--socket", place.at("broker.sock")];
     await runCommand(["adopt", "--platform", "local", "--subnet", "10.231.48.0/24", ...folders]);
-    mkdirSync(place.at("cni"));
+    mkdirSync(place.at("cni"), { recursive: true });
     writeFileSync(place.at("cni/30-cocoon-dhcp.conflist"), '{"name":"cocoon-dhcp","plugins":[]}');
     writeFileSync(place.at("cni/29-cocoon-net.conflist"), '{"name":"somebody-elses","plugins":[]}');
     writeFileSync(place.at("state/notes.txt"), "mine");

@@ -94,7 +94,7 @@ test("with real brokers, an etcd and a GKE that keeps its own books", async () =
   {
     await using _back = await startBroker(old);
     const status = () => old.cocoonNet("status");
-    await waitFor(async () => /nothing new is given away: .*replaced/.test(await status()), {
+    await waitFor(async () => /accepts no new pods or VMs: .*replaced/.test(await status()), {
       what: "the old node to see that its time is over",
     });
     expect((await old.cocoonNet("leases")).includes("leased")).toBe(false);

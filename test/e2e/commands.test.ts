@@ -31,7 +31,7 @@ describe("status", () => {
   test("tells people that the node serves, and how full it is", async () => {
     const text = await node.cocoonNet("status");
     expect(text).toMatch(/broker +serving, since /);
-    expect(text).toMatch(/set-up +as it should be/);
+    expect(text).toMatch(/set-up +complete/);
     expect(text).toMatch(new RegExp(`node +${SUBNET} +${GATEWAY} +253 +251 +2 +0 +0 +0`));
     expect(text).not.toContain("warning");
   });
@@ -84,7 +84,7 @@ describe("why", () => {
     });
     const text = await node.cocoonNet("why", podIp);
     expect(text).toMatch(/owner +container pod eth0/);
-    expect(text).toMatch(/route +stands/);
+    expect(text).toMatch(/route +present/);
   });
 
   test("tells why an address is never given away, and that one is free", async () => {

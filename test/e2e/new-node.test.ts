@@ -11,7 +11,9 @@ test("before the first start fsck finds no damage, and doctor nothing that the b
   await using idle = await idleNode();
   expect(await idle.node.cocoonNet("fsck")).toContain("nothing differs");
   await idle.node.namespace.exec(["sysctl", "-w", "net.ipv4.ip_forward=0"]);
-  expect(await idle.node.cocoonNet("doctor")).toMatch(/^ok +forwarding/m);
+  const { stdout } = await idle.node.tryCocoonNet("doctor");
+  expect(stdout).toMatch(/^ok +forwarding/m);
+  expect(stdout.match(/^problem.*/gm)).toEqual(["problem  broker: is not running"]);
 });
 
 test("before the first lease the broker warns of nothing and counts nothing", async () => {

@@ -54,7 +54,7 @@ test("is the node well?", async () => {
   for (const name of ["db-0", ...Object.values(LATE_VM)]) expect(body).not.toContain(name);
 });
 
-test.each([LATE_VM.mac, LATE_VM.port])("why has the VM %s no address?", async (subject) => {
+test.each(Object.values(LATE_VM))("why has the VM %s no address?", async (subject) => {
   expect(await node.cocoonNet("why", subject)).toMatch(
     /has no address.*on port tap-late got no address.*The pool is full/s,
   );
@@ -214,3 +214,17 @@ test.each(["operate.md", "troubleshooting.md"])(
     }
   },
 );
+
+test("under journald, log lines and a failed start carry their priority", async () => {
+  const daemon = [
+    "sh",
+    "-c",
+    `JOURNAL_STREAM=$(stat -Lc %d:%i /proc/self/fd/2) exec ${COCOON_NET} daemon --log-format text`,
+  ];
+  expect((await node.namespace.attempt(daemon, { env: node.env })).stderr).toMatch(
+    /^<3>cocoon-net: /m,
+  );
+  await node.broker.stop();
+  await using running = node.namespace.spawn(daemon, { env: node.env });
+  await expect.poll(() => running.stderr()).toMatch(/^<6>\S+ INFO +serving subnet=/m);
+});

@@ -55,7 +55,7 @@ export async function stageNode(setting: ServingSetting = {}) {
     async fill() {
       for (let vm = 9; vm <= 12; vm++) await node.vms.boot(client(vm));
       const { mac, port, name } = LATE_VM;
-      await node.vms.plug(mac, port);
+      node.vms.plug(mac, port);
       await node.vms.send({ type: "discover", mac, more: { 12: [...Buffer.from(name)] } });
       await waitFor(async () => (await node.status()).problems?.some((one) => one.mac === mac), {
         what: "the refusal",
