@@ -1,12 +1,11 @@
 // Finds out whether a firewall rule of this host translates the source address of guests' outbound traffic.
 
+import { runCommand } from "#broker/linux/command.ts";
+import { savedRules, unlessNotInstalled } from "#broker/linux/firewall.ts";
 import type { Ip } from "#core/address/address.ts";
 import { containsIp, parsePrefix } from "#core/address/prefix.ts";
 
 export async function hasSourceNat(guest: Ip): Promise<boolean> {
-  // Every command loads this file, and these two load a native add-on.
-  const { runCommand } = await import("#broker/linux/command.ts");
-  const { savedRules, unlessNotInstalled } = await import("#broker/linux/firewall.ts");
   const listings = await Promise.all([
     savedRules("nft"),
     savedRules("legacy"),
