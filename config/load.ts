@@ -1,9 +1,9 @@
 // Settings from flags, environment, file and defaults, merged once; the only reader of the process's environment.
 
-import { existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { delimiter, join, resolve } from "node:path";
-import { env, loadEnvFile } from "node:process";
+import { env } from "node:process";
+import { parseEnv } from "node:util";
 import * as z from "zod/mini";
 import { BrokerError } from "#core/errors.ts";
 import { parseSeconds, parseSwitch } from "#core/written-values.ts";
@@ -126,8 +126,8 @@ const cloudVariable =
  */
 export function cloudEnvironment(): Readonly<Record<string, string | undefined>> {
   const folder = env["CREDENTIALS_DIRECTORY"];
-  const credentials = join(folder ?? "", "cloud");
-  if (folder !== undefined && existsSync(credentials)) loadEnvFile(credentials);
+  const credentials = folder === undefined ? undefined : readSmallFile(join(folder, "cloud"));
+  for (const [name, value] of Object.entries(parseEnv(credentials ?? ""))) env[name] ??= value;
   return Object.fromEntries(Object.entries(env).filter(([name]) => cloudVariable.test(name)));
 }
 

@@ -108,7 +108,7 @@ const list = <Item extends z.core.SomeType>(item: Item) =>
   );
 
 const schema = z.object({
-  platform: z.enum(PLATFORMS),
+  platform: z.pipe(z.string().check(z.trim(), z.toLowerCase()), z.enum(PLATFORMS)),
   nodeName: text,
   subnet,
   gateway: address,

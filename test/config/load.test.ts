@@ -251,7 +251,7 @@ test("names are unique", () => {
 
 test("a command that a service starts has the credentials that the unit gives for the cloud", async () => {
   await using folder = await temporaryFolder();
-  writeFileSync(join(folder.path, "cloud"), "GOOGLE_APPLICATION_CREDENTIALS=/run/key\n");
+  writeFileSync(join(folder.path, "cloud"), "\uFEFFGOOGLE_APPLICATION_CREDENTIALS=/run/key\n");
   vi.stubEnv("GOOGLE_APPLICATION_CREDENTIALS", undefined);
   vi.stubEnv("CREDENTIALS_DIRECTORY", folder.path);
   try {

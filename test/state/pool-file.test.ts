@@ -31,7 +31,7 @@ test("an address outside the subnet is given to nobody, a name server without ad
 test("it is read as the Go version reads it, and unknown fields are written back", () => {
   const file = parsePoolFile(
     JSON.stringify({
-      Platform: "gke",
+      Platform: "GKE",
       SUBNET: "10.9.0.0/24",
       gateway: "10.9.0.1",
       nodeName: null,
