@@ -1,4 +1,4 @@
-// docs/cni.md as its reader meets it: the built plugin answers every example as the page says, and every key of a conf has one.
+// docs/containers.md as its reader meets it: the built plugin answers every example as the page says, and every key of a conf has one.
 
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -16,7 +16,7 @@ const files = {
   "/var/lib/second-node/broker.lock": "",
 };
 
-const page = await readFile(new URL("../../docs/cni.md", import.meta.url), "utf8");
+const page = await readFile(new URL("../../docs/containers.md", import.meta.url), "utf8");
 const blocks = [...page.matchAll(/^```text\n(.*?)\n```$/gms)].map(([, block = ""]) => block);
 const examples = blocks.map((block) => block.split("\n"));
 
