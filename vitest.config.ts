@@ -6,7 +6,7 @@ import { SummaryReporter } from "#test/setup/summary-reporter.ts";
 /** Folders of tests that change only their own namespaces, disks and processes. They need root and Linux. */
 const LANES = {
   "lane-one": ["bench", "cloud-e2e", "packaging", "stores", "vm", "web"],
-  "lane-two": ["conformance", "e2e", "kit", "system"],
+  "lane-two": ["conformance", "e2e", "kit", "system", "upgrade"],
   "lane-three": ["crash", "durability", "faults", "fuzz", "go-version", "torture"],
 } as const;
 /** Folders of tests that look at the whole machine: nothing may run beside them. */

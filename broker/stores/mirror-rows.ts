@@ -1,5 +1,6 @@
 // The rows of leases.json as text: an array of {mac, ip, expiry}, expiry in RFC 3339.
 
+import { decodeText } from "#state/decode-text.ts";
 import { isStationMac, parseIp, parseMac } from "#core/address/address.ts";
 import type { MirrorEntry } from "#core/ports.ts";
 import type { Millis } from "#core/time.ts";
@@ -18,7 +19,7 @@ export interface MirrorRows {
 export function decodeMirror(bytes: Uint8Array): MirrorRows {
   let parsed: unknown;
   try {
-    parsed = JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(bytes));
+    parsed = JSON.parse(decodeText(bytes));
   } catch (error) {
     return {
       entries: [],

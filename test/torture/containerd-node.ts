@@ -1,7 +1,8 @@
 // The node of the containerd run: machine, broker and containerd with a pool that is smaller than what is asked of it.
 
-import { readdir } from "node:fs/promises";
+import { readFile, readdir } from "node:fs/promises";
 import { join } from "node:path";
+import { replaceFile } from "#state/replace-file.ts";
 import { CONTROL_VARIABLE, DaemonControl } from "#test/kit/daemon-control.ts";
 import { buildDaemon } from "#test/kit/build-daemon.ts";
 import { type BrokerProcess, startBroker } from "#test/kit/broker-process.ts";
@@ -51,6 +52,11 @@ export async function makeContainerdNode(): Promise<ContainerdNode> {
   await waitFor(async () => (await readdir(node.paths.conflists)).includes(CONFLIST), {
     what: CONFLIST,
   });
+  // A round restarts the broker only after its calls have ended, to test what failed calls leave behind.
+  const path = join(node.paths.conflists, CONFLIST);
+  const conflist = JSON.parse(await readFile(path, "utf8"));
+  conflist.plugins[0].ipam.waitSeconds = 0;
+  await replaceFile(path, JSON.stringify(conflist), 0o644);
   const net = undo.use(await namespaces("guest"));
   const port = { namespace: node.namespace, link: GUEST_PORT };
   await joinByVeth(port, { namespace: net.guest, link: "eth0", mac: GUEST_MAC });

@@ -40,7 +40,7 @@ export async function passwordOf({ login }: EtcdAddress): Promise<string> {
   if (login === undefined) return "";
   if ("passwordFile" in login) {
     const text = await secretOf(login.passwordFile);
-    return text === undefined ? "" : decodeText(text).replace(/\n$/, "");
+    return text === undefined ? "" : text.toString().replace(/\n$/, "");
   }
   const password = process.env[login.passwordVariable];
   if (password === undefined) throw unreadable(`$${login.passwordVariable}`, "it is not set");
@@ -51,7 +51,7 @@ export async function secretOf(path: string | undefined): Promise<Buffer | undef
   if (path === undefined) return undefined;
   try {
     const found = await readBytes(path, MAX_SECRET);
-    if (found !== undefined) return found;
+    if (found !== undefined) return Buffer.from(decodeText(found));
   } catch (thrown) {
     throw unreadable(path, asError(thrown).message);
   }
