@@ -47,7 +47,7 @@ export async function continueTime(options: ClockContinuityOptions): Promise<voi
   if (going.kind === "stepped")
     log.warn(
       { seconds: Math.round(going.by / 1_000), changed },
-      "the clock was set while no broker ran: what was left of each lease is left of it now",
+      "the clock was set while no broker ran: each lease keeps its remaining time",
     );
 }
 

@@ -26,7 +26,7 @@ export function createClockWatch(options: {
       if (ahead === known) return;
       const seconds = Math.round((ahead - known) / SECOND);
       known = ahead;
-      log.warn({ seconds }, "the clock was set: what was left of each lease is left of it now");
+      log.warn({ seconds }, "the clock was set: each lease keeps its remaining time");
       mirroring.touch(["SWEEP"]);
     },
   });

@@ -31,7 +31,7 @@ export function createContainers({ leasing, vms, closed, routeStands }: Containe
     const reason = closed();
     if (reason === undefined) return;
     throw new BrokerError("not-ready", `no address is given here: ${reason}`, {
-      hint: "send the pod to another node; cocoon-net status tells how this one is",
+      hint: "send the pod to another node; cocoon-net status shows this node's state",
     });
   };
   return {

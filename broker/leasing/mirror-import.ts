@@ -66,7 +66,7 @@ export function tellImport(
   if (isWhole)
     log.info(
       counts,
-      `${path} is not as we left it and was taken in: new leases ${imported}, ended ${released}, not of this pool ${foreign}`,
+      `${path} was changed by another program and was imported: new leases ${imported}, ended ${released}, not of this pool ${foreign}`,
     );
   else log.warn(counts, `${path} is damaged; new leases that could be read of it: ${imported}`);
   const shown = conflicts.slice(0, SHOWN);

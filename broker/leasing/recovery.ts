@@ -151,11 +151,11 @@ async function catchUp(
   if (ofEarlierBoots > 0)
     log.info(
       { released: ofEarlierBoots },
-      `the machine was started anew: ${ofEarlierBoots} addresses of its containers were taken back`,
+      `the host has rebooted: ${ofEarlierBoots} addresses of its containers were released`,
     );
   tellFound(found, { ...options, leasing });
   const released = await spooler.drain().catch((error: Error) => {
-    log.warn(`the spool is looked at again once the broker serves: ${error.message}`);
+    log.warn(`the spool is read again once the broker serves: ${error.message}`);
     return 0;
   });
   if (released > 0) log.info({ released }, `${released} spooled releases made`);

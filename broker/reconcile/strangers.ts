@@ -33,7 +33,7 @@ export async function keepStrangersBack(options: StrangersOptions): Promise<void
   const more = standing.length > SHOWN ? ` and ${standing.length - SHOWN} more` : "";
   health.warn(
     "strangers",
-    `routes, neighbours or addresses of another owner stand on addresses of the pool, which nobody is given until they are gone: ${named.join(", ")}${more}`,
+    `these addresses are not allocated while another owner's route, neighbour entry or interface uses them: ${named.join(", ")}${more}`,
   );
 }
 

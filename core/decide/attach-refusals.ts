@@ -42,7 +42,7 @@ export const inUse = (ranges: RangeSet, ip: Ip, lease: Lease | undefined) =>
     `requested IP address ${ip} is not available in range set ${describeSet(ranges)}`,
     {
       details: `${ip} is ${lease?.state ?? "offered"}: ${describeOwner(lease?.owner)}`,
-      hint: `cocoon-net why ${ip} tells who has it`,
+      hint: `cocoon-net why ${ip} shows its holder`,
     },
   );
 
@@ -69,6 +69,6 @@ export const staleCall = (owner: ContainerOwner) =>
     "stale-call",
     `ADD of ${describeOwner(owner)} began before the DEL that has already been answered`,
     {
-      hint: "send a new ADD if the container is to live",
+      hint: "send a new ADD if the container should run",
     },
   );

@@ -119,7 +119,7 @@ const hasLeft = (lease: Lease, entry: MirrorEntry | undefined, writtenAt: Millis
 function quarantine({ pool, moment, draft, quota }: Importing, { ip, mac }: MirrorEntry): string {
   const contradiction = `${ip} is listed for ${mac} but our record says otherwise`;
   if (quota.left <= 0n)
-    return `${contradiction}; ours stays, for a quarter of the pool is quarantined`;
+    return `${contradiction}; the ledger's record stays, because a quarter of the pool is quarantined`;
   quota.left--;
   draft.put({
     ip,

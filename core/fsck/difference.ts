@@ -22,7 +22,7 @@ export const differenceKinds = {
     mending: "the neighbour is set to the holder's MAC, or deleted where that is not known",
   },
   "neighbour-unowned": {
-    meaning: "a permanent neighbour of ours stands for an address of the pool that nobody holds",
+    meaning: "a permanent neighbour entry remains for an address without a lease",
     mending: "the neighbour is deleted",
   },
   "container-gone": {
@@ -32,18 +32,18 @@ export const differenceKinds = {
   "address-unrecorded": {
     meaning:
       "a running process behind our bridge has an address of the pool that the ledger calls free: it could be given twice",
-    mending: "the address is recorded and kept from everyone while it is in use",
+    mending: "the address is recorded, and is not allocated while it is in use",
   },
   "address-doubled": {
     meaning:
       "two network namespaces, behind our bridge or of the recorded holder, have the same address of the pool",
   },
   "dhcp-differs": {
-    meaning: "the DHCP server would tell the guest another address than the ledger holds for it",
-    mending: "the lease that the guest is not told of is released",
+    meaning: "the DHCP server would offer the guest a different address from this lease",
+    mending: "the unused lease is released",
   },
   "outside-pool": {
-    meaning: "an address is held that pool.json no longer has; it goes when its holder goes",
+    meaning: "a leased address is no longer in pool.json; it is not allocated again",
   },
   "pool-file": {
     meaning: "pool.json is not what the broker serves",
@@ -54,22 +54,22 @@ export const differenceKinds = {
     mending: "the file is written anew",
   },
   "spool-waiting": {
-    meaning: "a release lies in the spool and was not made",
+    meaning: "a release in the spool has not been applied",
     mending: "the release is made",
   },
   "spool-rejected": {
     meaning:
-      "a file in the spool is no release that can be made; what it was to free is found by evidence",
+      "a file in the spool is not a valid release; the broker frees the address when its container is gone",
     mending: "the file is removed",
   },
   "spool-unfinished": {
     meaning:
-      "a plugin was killed while it wrote a release; what it was to free is found by evidence",
+      "a plugin was killed while it wrote a release; the broker frees the address when its container is gone",
     mending: "the file is removed",
   },
   "ledger-damaged": {
     meaning:
-      "the ledger on disk cannot be read as a whole; a broker that starts puts it aside and looks for what is in use",
+      "the ledger on disk is damaged; at its next start the broker moves it aside and scans for addresses in use",
   },
 } as const satisfies Readonly<Record<string, Kind>>;
 

@@ -11,6 +11,6 @@ test("a torn leases.json is told as damaged, not as taken in", async () => {
   expect(node.broker.logs()).toContain(
     "leases.json is damaged; new leases that could be read of it: 0",
   );
-  expect(node.broker.logs()).not.toContain("taken in");
+  expect(node.broker.logs()).not.toContain("was imported");
   expect((await node.status()).warnings.join()).toContain("leases.json: not JSON");
 });

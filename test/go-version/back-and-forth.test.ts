@@ -100,11 +100,11 @@ it("finds the leases in the Go version's own place when the state folder is anot
   await node.agree();
   await node.reclaim(stays);
   expect(node.broker.logs()).toContain(
-    "/var/lib/cocoon/net/leases.json is not as we left it and was taken in: new leases 1, ended 0, not of this pool 1",
+    "/var/lib/cocoon/net/leases.json was changed by another program and was imported: new leases 1, ended 0, not of this pool 1",
   );
   await node.broker.stop();
   await node.broker.start();
-  expect(node.broker.logs().split("was taken in")).toHaveLength(2);
+  expect(node.broker.logs().split("was imported")).toHaveLength(2);
 });
 
 it("takes its own mirror for its own, however it was stopped", async () => {
@@ -116,7 +116,7 @@ it("takes its own mirror for its own, however it was stopped", async () => {
   await node.broker.stop();
   await node.broker.start();
   await node.agree();
-  expect(node.broker.logs()).not.toContain("is not as we left it");
+  expect(node.broker.logs()).not.toContain("was changed by another program");
 });
 
 async function warningsOf(node: LeasingNode): Promise<readonly string[]> {

@@ -9,7 +9,7 @@ import { parseArgs } from "node:util";
 import { plantedInCore } from "./planted-in-core.ts";
 import { plantedInJournal } from "./planted-in-journal.ts";
 import { type Edit, type Planted, plantedInBroker } from "./planted.ts";
-import { plantedInVms } from "./vms/planted.ts";
+import { plantedInVms } from "#test/torture/vms/planted.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
 /** What the torture run needs of the tree. */
