@@ -40,7 +40,7 @@ test("a running broker's differences are told with their meaning, mended, and go
   expect(found).toMatchObject({ code: 7, open: 3, repair: false });
   const shown = await node.tryCocoonNet("fsck");
   expect(shown.stdout).toContain(`differs  neighbour-unowned ${UNOWNED}: the kernel has`);
-  expect(shown.stdout).toContain("means: a permanent neighbour of ours stands for an address");
+  expect(shown.stdout).toContain("means: a permanent neighbour entry remains for an address");
   expect(shown.stdout).toContain("3 differences, 3 open");
   const mended = await fsck(node, "--repair");
   expect(kinds(mended)).toEqual(planted);
