@@ -70,6 +70,8 @@ test("without a cloud the cluster chooses the block and records it", async () =>
     "other",
     "--subnet",
     "10.205.101.0/24",
+    "--cni-conf-dir",
+    join(node.folder, "other-net.d"),
     "--state-dir",
     join(node.folder, "other"),
     ...flags,
