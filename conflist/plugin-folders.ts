@@ -37,6 +37,11 @@ export async function containerConfFolder(
   return runtime?.conf ?? cniConfDir;
 }
 
+/** Every folder that may hold a conflist of ours. */
+export const confFolders = async (setting: ConfFolderSetting): Promise<readonly string[]> => [
+  ...new Set([await containerConfFolder(setting), setting.cniConfDir]),
+];
+
 /** The plugin's path in the first of the folders that has it, as a runtime looks for it. Throws a BrokerError where none has. */
 export async function findPlugin(plugin: string, folders: readonly string[]): Promise<string> {
   const path = await firstThere(plugin, folders);

@@ -1,8 +1,10 @@
 // Where plugins are looked for: what containerd and CRI-O are configured to do, in every form that their configurations have had.
 
-import { mkdir, symlink, writeFile } from "node:fs/promises";
+import { mkdir, readFile, symlink, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
+import { BROKER_UNIT, adaptUnit } from "#cli/install/units.ts";
+import { loadConfig } from "#config/load.ts";
 import { containerConfFolder, findPlugin, pluginFolders } from "#conflist/plugin-folders.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 
@@ -95,6 +97,19 @@ test("k3s has its own folders, and --cni-conf-dir overrides them", async () => {
       root.path,
     );
   expect([await folder("default"), await folder("flag")]).toEqual([conf, "/etc/cni/net.d"]);
+});
+
+test("the broker's unit may write the runtime's folder", async () => {
+  const shipped = await readFile(
+    new URL("../../packaging/cocoon-net.service", import.meta.url),
+    "utf8",
+  );
+  const config = await loadConfig({ environment: {}, readFile: () => undefined });
+  const paths = { ...config, command: "/usr/local/bin/cocoon-net", program: "/usr/lib/cocoon-net" };
+  const unit = (runtimeConfDir: string) =>
+    adaptUnit(BROKER_UNIT, shipped, { ...paths, runtimeConfDir });
+  expect(unit("/etc/cni/net.d")).toBe(shipped);
+  expect(unit("/srv/net.d")).toContain("\nReadWritePaths=-/srv/net.d\n");
 });
 
 test("a configuration that cannot be read is named, with the way around it", async () => {
