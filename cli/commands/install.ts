@@ -14,6 +14,7 @@ import {
   planInstall,
   planPlugins,
 } from "#cli/install/plan.ts";
+import { confFolders } from "#conflist/plugin-folders.ts";
 import { BROKER_UNIT, UNIT_FOLDER } from "#cli/install/units.ts";
 import { noteInstalled } from "#cli/installed-files.ts";
 import { outputOption } from "#cli/output.ts";
@@ -61,7 +62,10 @@ export function installCommand(context: Context): Command {
     }
     const plan = await planInstall(options, config);
     const hasPool = existsSync(config.poolFile);
-    const actions = actionsOf(plan, await restorableNetworks(config.cniConfDir, config.poolFile));
+    const restorable = (await confFolders(config)).map((folder) =>
+      restorableNetworks(folder, config.poolFile),
+    );
+    const actions = actionsOf(plan, (await Promise.all(restorable)).flat());
     if (!(await performActions(context, command, actions, plan.warnings))) return;
     await noteInstalled(homeOf(plan.build.folder), plan.items);
     const kept = actions.filter(({ step }) => step.action === "keep").length;

@@ -8,6 +8,7 @@ import type { Context } from "#cli/context.ts";
 import { type Action, performActions } from "#cli/install/actions.ts";
 import { buildsIn, homeOf } from "#cli/install/builds.ts";
 import { DISABLED, dependentNetworks, disableNetwork } from "#cli/install/networks.ts";
+import { confFolders, containerConfFolder } from "#conflist/plugin-folders.ts";
 import { SYSTEMD_RUNS } from "#cli/install/units.ts";
 import { type InstalledFile, installedList, readInstalled } from "#cli/installed-files.ts";
 import { outputOption } from "#cli/output.ts";
@@ -58,13 +59,14 @@ async function removeFromNode(
   const units = new Set(
     files.map(({ path }) => basename(path)).filter((name) => name.endsWith(".service")),
   );
+  const networks = await Promise.all((await confFolders(config)).map(dependentNetworks));
   return [
     // First, because a running broker writes its networks again.
     ...[...units].map((target): Action => ({
       step: { action: "update", target, detail: "stop and disable" },
       perform: () => systemctl(context, "disable", "--now", target),
     })),
-    ...(await dependentNetworks(config.cniConfDir)).map((target): Action => ({
+    ...networks.flat().map((target): Action => ({
       step: { action: "update", target, detail: `needs cocoon-net; add ${DISABLED} to its name` },
       perform: () => disableNetwork(target),
     })),
@@ -95,13 +97,9 @@ function systemctl({ terminal }: Context, ...words: readonly string[]): void {
     );
 }
 
-async function remainder({
-  stateDir,
-  configFile,
-  poolFile,
-  bridge,
-  cniConfDir,
-}: Config): Promise<string> {
+async function remainder(config: Config): Promise<string> {
+  const { stateDir, configFile, poolFile, bridge } = config;
+  const cniConfDir = await containerConfFolder(config);
   const lines = [
     `done: the state in ${stateDir} and the settings in ${dirname(configFile)} remain`,
   ];

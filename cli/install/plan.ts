@@ -4,7 +4,7 @@ import { existsSync, globSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { type Config, DEFAULT_CONFIG_FILE } from "#config/load.ts";
 import { settings } from "#config/schema.ts";
-import { pluginFolders } from "#conflist/plugin-folders.ts";
+import { containerConfFolder, pluginFolders } from "#conflist/plugin-folders.ts";
 import { type Build, copyOf, planBuild } from "./builds.ts";
 import type { Copy, Item } from "./items.ts";
 import { BROKER_UNIT, SERVER_UNIT, adaptUnit } from "./units.ts";
@@ -37,7 +37,12 @@ export async function planInstall(options: InstallOptions, config: Config): Prom
   const unitPath = (name: string): string => resolve(options.unitDir, `${name}.service`);
   const serves = options.serve === true || existsSync(unitPath(SERVER_UNIT));
   const units = serves ? [BROKER_UNIT, SERVER_UNIT] : [BROKER_UNIT];
-  const paths = { ...config, command, program: build.folder };
+  const paths = {
+    ...config,
+    command,
+    program: build.folder,
+    runtimeConfDir: await containerConfFolder(config),
+  };
   const items: Item[] = [
     { kind: "folder", to: config.stateDir, mode: 0o700 },
     { kind: "folder", to: dirname(config.configFile), mode: 0o755 },

@@ -22,13 +22,18 @@ export interface UnitPaths extends Pick<
   readonly command: string;
   /** The folder that the command links into. */
   readonly program: string;
+  /** The folder of the containers' conflist, which differs from `cniConfDir` on k3s. */
+  readonly runtimeConfDir: string;
 }
 
 /** With default paths, the result equals `shipped`. */
 export function adaptUnit(name: string, shipped: string, paths: UnitPaths): string {
-  const { command, program, stateDir, poolFile, leaseFile, cniConfDir } = paths;
-  const written = new Set(name === BROKER_UNIT ? [stateDir, dirname(leaseFile)] : [stateDir]);
+  const { command, program, stateDir, poolFile, leaseFile, cniConfDir, runtimeConfDir } = paths;
+  const written = new Set(
+    name === BROKER_UNIT ? [stateDir, dirname(leaseFile), runtimeConfDir] : [stateDir],
+  );
   written.delete(STATE);
+  if (name === BROKER_UNIT) written.delete(cniConfDir);
   const writable = [...written].map((path) => `\nReadWritePaths=${word(`-${path}`)}`).join("");
   const uses = (folder: string): boolean =>
     [command, program, stateDir].some((path) => path.startsWith(folder));
