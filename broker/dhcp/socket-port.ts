@@ -27,7 +27,7 @@ export interface DhcpSocket extends AsyncDisposable {
   readonly link: number | undefined;
   /** Hands every datagram and its source address to the handler, which must not throw; a later handler takes over. */
   receive(handler: (datagram: Uint8Array, source: Ip) => void): void;
-  /** Queues a reply; it leaves at the end of this turn of the event loop. */
+  /** Queues a reply; it leaves with the others that the current callback produces. */
   send(reply: Uint8Array, destination: Destination): void;
   /** Binds to the bridge of that name anew: a socket stays with a device that is gone. Throws when there is no bridge. */
   reopen(): Promise<void>;

@@ -84,7 +84,7 @@ export function limitPorts({
           problems.dropped({ port, mac, reason: "pool-reserve" });
         return answer;
       };
-      const answer = vms.offer({ ...request, ...admitted });
+      const answer = vms.offer(Object.assign(admitted, request));
       if (!(answer instanceof Promise)) return charge(answer);
       const pendingAt = further ? port : undefined;
       charges.track(1, mac, pendingAt);
@@ -100,7 +100,7 @@ export function limitPorts({
       charges.track(1, mac);
       if (port !== undefined) charges.charge(port, ip, mac);
       try {
-        const outcome = await vms.bind({ ...request, ...admitted });
+        const outcome = await vms.bind(Object.assign(admitted, request));
         if (outcome.kind !== "bound") return outcome;
         if (port !== undefined) charges.charge(port, ip, mac);
         await ports.secured(port);

@@ -25,8 +25,12 @@ export class RequestPorts {
   }
 
   /** Undefined if no rule logged the datagram. */
-  take({ buffer, byteOffset, length }: Uint8Array): number | undefined {
-    const key = Buffer.from(buffer, byteOffset, Math.min(length, MATCHED_BYTES)).toString("latin1");
+  take(datagram: Uint8Array): number | undefined {
+    const key = (Buffer.isBuffer(datagram) ? datagram : Buffer.from(datagram)).toString(
+      "latin1",
+      0,
+      MATCHED_BYTES,
+    );
     for (let count = 0; count < RECORD_LIMIT; count++) {
       const isAhead = Math.max(count, this.#records.size) >= READ_AHEAD && this.#records.has(key);
       if (isAhead || !this.#readOne()) break;

@@ -1,22 +1,17 @@
 // Requests that change the kernel's tables: many in a datagram, one datagram at a time, an answer for each.
 
-import { BrokerError } from "#core/errors.ts";
-import {
-  type NetlinkRequest,
-  type Message,
-  flag,
-  messageType,
-  writeMessage,
-} from "./netlink-codec.ts";
+import { BrokerError, asError } from "#core/errors.ts";
+import { NetlinkCalls } from "./netlink-calls.ts";
+import { HEADER_BYTES, type NetlinkRequest, flag, messageType } from "./netlink-codec.ts";
 import { NetlinkError } from "./netlink-error.ts";
-import { listen, openSocket, sendDatagram } from "./netlink-socket.ts";
+import { protocol } from "./notification-socket.ts";
 
 /** Requests in flight, of which each may be refused. An answer takes at most about 1.3 kB of a buffer of at least 208 kB. */
 export const REQUEST_WINDOW = 64;
 /** Requests that may wait; 65,536 leases with a neighbour each are 131,072. */
 export const REQUEST_QUEUE_LIMIT = 262_144;
-const REQUEST_TIMEOUT_MS = 5_000;
-const ANSWER_GRACE_MS = 250;
+/** Datagrams in one turn of the event loop: the routes and neighbours of one full commit. */
+const WINDOWS_PER_TURN = 8;
 /** The sequence number after which they begin anew. */
 export const LAST_SEQUENCE = 0xffff_fffe;
 
@@ -26,33 +21,16 @@ interface Batch {
   readonly answers: (Error | undefined)[];
   readonly resolve: (answers: readonly (Error | undefined)[]) => void;
   sent: number;
-  missing: number;
 }
-/** One datagram on its way: its messages are numbered from `first` on without a gap. */
-interface Flight {
-  readonly first: number;
-  readonly messages: readonly { readonly batch: Batch; readonly index: number }[];
-}
-const NOTHING: NetlinkRequest = { type: 0, flags: 0, body: Buffer.alloc(0), what: "" };
 
-/** Closed by whoever owns it: {@link NetlinkChanges.abandonAll}, and {@link NetlinkChanges.close} a turn later. */
+/** The kernel handles a datagram inside send(2), so a lease's reply does not wait for another turn of the event loop. */
 export class NetlinkChanges {
-  readonly #socket = openSocket();
-  readonly port = this.#socket.address().port;
-  #sequence = 1;
+  readonly #socket = new NetlinkCalls(protocol.route);
+  readonly port = this.#socket.port();
+  #datagram = Buffer.alloc(0);
   #queue: Batch[] = [];
   #waiting = 0;
-  #flight: Flight | undefined;
-  #timer: NodeJS.Timeout | undefined;
   #closed = false;
-
-  constructor() {
-    listen(
-      this.#socket,
-      (message) => this.#answered(message),
-      (error) => this.#abandon(error),
-    );
-  }
 
   /** Makes every change in order and answers for each, `undefined` or what the kernel said. Rejects with `overloaded`. */
   request(requests: readonly NetlinkRequest[]): Promise<readonly (Error | undefined)[]> {
@@ -62,112 +40,69 @@ export class NetlinkChanges {
     }
     if (requests.length === 0) return Promise.resolve([]);
     return new Promise((resolve) => {
-      const { length } = requests;
-      const answers = Array.from<Error | undefined>({ length });
-      this.#queue.push({ requests, answers, resolve, sent: 0, missing: length });
-      this.#waiting += length;
-      this.#send();
+      this.#queue.push({ requests, answers: requests.map(() => undefined), resolve, sent: 0 });
+      this.#waiting += requests.length;
+      if (this.#queue.length === 1) this.#work();
     });
   }
 
-  /**
-   * One datagram with the next requests; nothing more goes out until all of them are answered. The kernel works them off in
-   * order and always tells an error, so that only the last one asks to be acknowledged.
-   */
-  #send(): void {
-    if (this.#flight !== undefined || this.#waiting === 0) return;
-    const messages = this.#take();
-    const first = this.#reserveSequences(messages.length);
-    this.#flight = { first, messages };
-    const last = messages.length - 1;
-    const datagram = messages.map(({ batch, index }, position) => {
-      const { type, flags, body } = batch.requests[index] ?? NOTHING;
-      const asked = flags | flag.request | (position === last ? flag.acknowledge : 0);
-      return writeMessage(type, asked, first + position, this.port, body);
-    });
-    this.#timer = setTimeout(() => this.#giveUpSoon(), REQUEST_TIMEOUT_MS);
-    sendDatagram(this.#socket, Buffer.concat(datagram), (error) => this.#abandon(error));
-  }
-
-  #take(): { readonly batch: Batch; readonly index: number }[] {
-    const messages: { batch: Batch; index: number }[] = [];
-    while (messages.length < REQUEST_WINDOW) {
-      const batch = this.#queue[0];
-      if (batch === undefined) break;
-      const end = Math.min(batch.requests.length, batch.sent + REQUEST_WINDOW - messages.length);
-      for (; batch.sent < end; batch.sent++) messages.push({ batch, index: batch.sent });
-      if (batch.sent === batch.requests.length) this.#queue.shift();
+  #work(): void {
+    for (let count = 0; count < WINDOWS_PER_TURN; count++) {
+      const [batch] = this.#queue;
+      if (batch === undefined) return;
+      this.#send(batch);
+      if (batch.sent === batch.requests.length) this.#queue.shift()?.resolve(batch.answers);
     }
-    this.#waiting -= messages.length;
-    return messages;
+    if (this.#queue.length > 0) setImmediate(() => this.#work());
   }
 
-  /** The event loop runs timers before it reads sockets: after a busy time the answer may be waiting there. */
-  #giveUpSoon(): void {
-    const late = new Error(`no answer from the kernel within ${REQUEST_TIMEOUT_MS} ms`);
-    this.#timer = setTimeout(() => this.#abandon(late), ANSWER_GRACE_MS);
-  }
-
-  #answered(message: Message): void {
-    const flight = this.#flight;
-    if (message.type !== messageType.error || message.body.length < 4 || flight === undefined)
-      return;
-    const position = message.sequence - flight.first;
-    const answered = flight.messages[position];
-    if (answered === undefined) return;
-    const code = message.body.readInt32LE(0);
-    if (code !== 0) {
-      const { batch, index } = answered;
-      batch.answers[index] = new NetlinkError(-code, batch.requests[index]?.what ?? "");
-    }
-    if (position === flight.messages.length - 1) this.#landed(flight);
-  }
-
-  /** What is in flight has an unknown fate: each caller hears so, and the rest of the queue goes on. */
-  #abandon(cause: Error): void {
-    const flight = this.#flight;
-    if (flight === undefined) return this.#next();
-    for (const { batch, index } of flight.messages)
-      batch.answers[index] ??= new Error(`${batch.requests[index]?.what}: ${cause.message}`, {
-        cause,
+  /** The kernel always reports an error, so only the last request asks for an acknowledgement. */
+  #send(batch: Batch): void {
+    const { answers, sent: first } = batch;
+    const window = batch.requests.slice(first, first + REQUEST_WINDOW);
+    batch.sent += window.length;
+    this.#waiting -= window.length;
+    try {
+      let isAnswered = false;
+      this.#socket.exchange(this.#encode(window), ({ type, sequence, body }) => {
+        const request = window[sequence];
+        if (type !== messageType.error || request === undefined) return;
+        const code = body.readInt32LE(0);
+        if (code !== 0) answers[first + sequence] = new NetlinkError(-code, request.what);
+        isAnswered = sequence === window.length - 1;
       });
-    this.#landed(flight);
-  }
-
-  #landed({ messages }: Flight): void {
-    this.#flight = undefined;
-    for (const { batch } of messages) if (--batch.missing === 0) batch.resolve(batch.answers);
-    this.#next();
-  }
-
-  #next(): void {
-    clearTimeout(this.#timer);
-    if (!this.#closed) this.#send();
-  }
-
-  /** The first of so many numbers in a row; none is 0. */
-  #reserveSequences(count: number): number {
-    if (this.#sequence + count > LAST_SEQUENCE) this.#sequence = 1;
-    const first = this.#sequence;
-    this.#sequence += count;
-    return first;
-  }
-
-  /** Answers everybody who waits and takes nothing more. */
-  abandonAll(): void {
-    this.#closed = true;
-    const unsent = this.#queue;
-    this.#queue = [];
-    this.#waiting = 0;
-    this.#abandon(closed());
-    for (const { requests, answers, resolve, sent } of unsent) {
-      for (let index = sent; index < requests.length; index++) answers[index] = closed();
-      resolve(answers);
+      if (!isAnswered) throw new Error("the kernel's answer was lost");
+    } catch (cause) {
+      for (const [position, { what }] of window.entries())
+        answers[first + position] ??= new Error(`${what}: ${asError(cause).message}`, { cause });
     }
   }
 
+  /** A request's sequence number is its position. Bodies are padded to four bytes already. */
+  #encode(window: readonly NetlinkRequest[]): Buffer {
+    const length = window.reduce((sum, { body }) => sum + HEADER_BYTES + body.length, 0);
+    if (this.#datagram.length < length) this.#datagram = Buffer.alloc(2 * length);
+    const view = new DataView(this.#datagram.buffer, this.#datagram.byteOffset);
+    let at = 0;
+    window.forEach(({ type, flags, body }, position) => {
+      const acknowledge = position === window.length - 1 ? flag.acknowledge : 0;
+      view.setUint32(at, HEADER_BYTES + body.length, true);
+      view.setUint16(at + 4, type, true);
+      view.setUint16(at + 6, flags | flag.request | acknowledge, true);
+      view.setUint32(at + 8, position, true);
+      view.setUint32(at + 12, this.port, true);
+      this.#datagram.set(body, at + HEADER_BYTES);
+      at += HEADER_BYTES + body.length;
+    });
+    return this.#datagram.subarray(0, length);
+  }
+
+  /** Refuses the requests that still wait, and all later ones. */
   close(): void {
-    this.#socket.close();
+    this.#closed = true;
+    for (const { answers, resolve, sent } of this.#queue.splice(0))
+      resolve(answers.fill(closed(), sent));
+    this.#socket[Symbol.dispose]();
   }
 }
 

@@ -1,8 +1,8 @@
 // A netlink socket of the npm library, held so that nothing can throw out of its callbacks.
 //
 // That library ends the process when a C++ exception leaves its poll handler. It does so in three cases (docs/adr/0003):
-// the socket's receive buffer overran, a listener threw, or a socket was closed inside its own callback. Hence requests
-// go out one datagram at a time whose answers always fit the buffer, dumps have a socket of their own, every listener
+// the socket's receive buffer overran, a listener threw, or a socket was closed inside its own callback. Hence it
+// is used for dumps only, one at a time, every listener
 // catches, and closing waits for the next turn of the loop.
 
 import { RawNetlinkSocket } from "netlink/dist/raw.js";

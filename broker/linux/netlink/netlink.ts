@@ -152,10 +152,9 @@ class NetlinkConnection implements Netlink {
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
-    this.#changes.abandonAll();
+    this.#changes.close();
     this.#dump?.end(closed());
     await new Promise((resolve) => setImmediate(resolve));
-    this.#changes.close();
     this.#dumps.close();
   }
 }

@@ -17,7 +17,6 @@ import {
   flag,
   messageType,
   readAttributes,
-  uint32,
 } from "./netlink-codec.ts";
 
 /**
@@ -200,32 +199,38 @@ export const addressFamily = (ip: Ip): number => (ipFamily(ip) === 4 ? AF_INET :
 
 export function routeBody(ip: Ip, link: number): Buffer {
   const four = ipFamily(ip) === 4;
-  const header = Buffer.alloc(ROUTE_BYTES);
-  header.writeUInt8(addressFamily(ip), 0);
-  header.writeUInt8(four ? 32 : 128, 1);
-  header.writeUInt8(MAIN_TABLE, 4);
-  header.writeUInt8(ROUTE_PROTOCOL, 5);
-  header.writeUInt8(four ? SCOPE_LINK : SCOPE_UNIVERSE, 6);
-  header.writeUInt8(UNICAST, 7);
-  return Buffer.concat([
-    header,
-    attribute(ROUTE_DESTINATION, ipBytes(ip)),
-    attribute(ROUTE_INTERFACE, uint32(link)),
-  ]);
+  const body = bodyWith(ip, ROUTE_DESTINATION, 8);
+  body[1] = four ? 32 : 128;
+  body[4] = MAIN_TABLE;
+  body[5] = ROUTE_PROTOCOL;
+  body[6] = four ? SCOPE_LINK : SCOPE_UNIVERSE;
+  body[7] = UNICAST;
+  body.writeUInt32LE(link, beginAttribute(body, body.length - 8, ROUTE_INTERFACE, 4));
+  return body;
 }
 
 export function neighbourBody(ip: Ip, link: number, mac?: Mac): Buffer {
-  const header = Buffer.alloc(NEIGHBOUR_BYTES);
-  header.writeUInt8(addressFamily(ip), 0);
-  header.writeInt32LE(link, 4);
-  header.writeUInt16LE(neighbourState.permanent, 8);
-  const address = attribute(NEIGHBOUR_ADDRESS, ipBytes(ip));
-  return mac === undefined
-    ? Buffer.concat([header, address])
-    : Buffer.concat([
-        header,
-        address,
-        attribute(NEIGHBOUR_MAC, macToBytes(mac)),
-        attribute(NEIGHBOUR_PROTOCOL, Buffer.of(ROUTE_PROTOCOL)),
-      ]);
+  const body = bodyWith(ip, NEIGHBOUR_ADDRESS, mac === undefined ? 0 : 20);
+  body.writeInt32LE(link, 4);
+  body[8] = neighbourState.permanent;
+  if (mac === undefined) return body;
+  body.set(macToBytes(mac), beginAttribute(body, body.length - 20, NEIGHBOUR_MAC, 6));
+  body[beginAttribute(body, body.length - 8, NEIGHBOUR_PROTOCOL, 1)] = ROUTE_PROTOCOL;
+  return body;
+}
+
+/** One buffer for a route's or neighbour's header (equally long), its address and `more` bytes. Every lease needs two. */
+function bodyWith(ip: Ip, type: number, more: number): Buffer {
+  const address = ipBytes(ip);
+  const body = Buffer.alloc(ROUTE_BYTES + 4 + address.length + more);
+  body[0] = address.length === 4 ? AF_INET : AF_INET6;
+  body.set(address, beginAttribute(body, ROUTE_BYTES, type, address.length));
+  return body;
+}
+
+/** Writes the header of a short attribute, and returns the offset of its value. */
+function beginAttribute(body: Buffer, at: number, type: number, bytes: number): number {
+  body[at] = 4 + bytes;
+  body[at + 2] = type;
+  return at + 4;
 }

@@ -171,7 +171,7 @@ class BridgeSocket implements DhcpSocket {
   #flushSoon(): void {
     if (this.#flushing) return;
     this.#flushing = true;
-    setImmediate(() => {
+    process.nextTick(() => {
       this.#flushing = false;
       this.#opened?.outbox.flush();
     });

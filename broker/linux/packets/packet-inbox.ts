@@ -31,14 +31,13 @@ export class PacketInbox {
 
   /** Hands what waits to the handler, at most 64 datagrams: a copy of each, and its source. Whether more may wait. */
   drain(handler: (datagram: Uint8Array, source: Ip) => void): boolean {
-    for (let slot = 0; slot < SLOTS; slot++)
-      this.#messages.writeUInt32LE(ADDRESS_SIZE, slot * MESSAGE_SIZE + 8);
     const count = receiveMessages(this.#fd, this.#messages, SLOTS);
     for (let slot = 0; slot < count; slot++) {
       const length = this.#messages.readUInt32LE(slot * MESSAGE_SIZE + LENGTH_OFFSET);
       const start = slot * SLOT_SIZE;
       // A copy: requests keep parts of it while they wait for the ledger.
-      const datagram = Uint8Array.prototype.slice.call(this.#datagrams, start, start + length);
+      const datagram = Buffer.allocUnsafe(length);
+      this.#datagrams.copy(datagram, 0, start, start + length);
       const source = this.#addresses.readUInt32BE(slot * ADDRESS_SIZE + IP_OFFSET);
       handler(datagram, source === 0 ? UNSPECIFIED : ipv4FromUint(source));
     }
@@ -52,6 +51,8 @@ export class PacketInbox {
     const message = slot * MESSAGE_SIZE;
     const address = addressOf(this.#addresses) + BigInt(slot * ADDRESS_SIZE);
     this.#messages.writeBigUInt64LE(address, message);
+    // The kernel writes the same length back.
+    this.#messages.writeUInt32LE(ADDRESS_SIZE, message + 8);
     this.#messages.writeBigUInt64LE(addressOf(this.#vectors) + BigInt(vector), message + 16);
     this.#messages.writeBigUInt64LE(1n, message + 24);
   }

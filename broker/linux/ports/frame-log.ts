@@ -3,7 +3,7 @@
 import { type Mac, macFromBytes } from "#core/address/address.ts";
 import type { FrameLog, LoggedFrame } from "#broker/node/port-kernel.ts";
 import { HEADER_BYTES, attribute } from "#broker/linux/netlink/netlink-codec.ts";
-import { type NetlinkCalls, eachAttribute } from "./netlink-calls.ts";
+import { type NetlinkCalls, eachAttribute } from "#broker/linux/netlink/netlink-calls.ts";
 
 const NFULNL_MSG_CONFIG = 0x401;
 /** NFULA_CFG_CMD with NFULNL_CFG_CMD_BIND. */

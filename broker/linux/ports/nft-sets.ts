@@ -18,7 +18,7 @@ import {
   text,
   writeMessage,
 } from "#broker/linux/netlink/netlink-codec.ts";
-import { type NetlinkCalls, check, eachAttribute } from "./netlink-calls.ts";
+import { type NetlinkCalls, check, eachAttribute } from "#broker/linux/netlink/netlink-calls.ts";
 
 const SUBSYSTEM = 10;
 /** NFT_MSG_NEWSETELEM, GETSETELEM and DELSETELEM in that subsystem. */

@@ -4,11 +4,10 @@ import type { NftSets, PortKernel } from "#broker/node/port-kernel.ts";
 import { openForwardingDatabase } from "#broker/linux/evidence/forwarding-database.ts";
 import { signalInput } from "#broker/linux/input-signal.ts";
 import { interfaceIndex, socketCalls } from "#broker/linux/libc.ts";
-import { flag, messageType } from "#broker/linux/netlink/netlink-codec.ts";
 import { isSpoken, protocol } from "#broker/linux/netlink/notification-socket.ts";
 import { ignoreOwnChanges } from "#broker/linux/netlink/watch.ts";
 import { bindFrameLog } from "./frame-log.ts";
-import { NetlinkCalls } from "./netlink-calls.ts";
+import { NetlinkCalls } from "#broker/linux/netlink/netlink-calls.ts";
 import { nftSets } from "./nft-sets.ts";
 import { openArpSocket, scanBridge, sendArpReply } from "./port-arp.ts";
 import { portLinks } from "./port-links.ts";
@@ -80,14 +79,7 @@ function openNetfilter(opened: DisposableStack): Netfilter {
   const open = (groups: readonly number[] = [], bytes?: number): NetlinkCalls =>
     opened.use(new NetlinkCalls(protocol.netfilter, groups, bytes));
   const calls = open();
-  let setsPort = 0;
-  // An acknowledgement names the port of the socket that asked.
-  calls.call(
-    messageType.nothing,
-    flag.acknowledge,
-    Buffer.alloc(0),
-    ({ port }) => (setsPort = port),
-  );
+  const setsPort = calls.port();
   const notifications = open([NFNLGRP_NFTABLES], NOTIFICATION_BYTES);
   ignoreOwnChanges(notifications.fd, setsPort);
   const requests = bindFrameLog(open([], REQUEST_LOG_BYTES));

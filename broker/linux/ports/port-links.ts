@@ -11,7 +11,7 @@ import {
   readText,
   uint32,
 } from "#broker/linux/netlink/netlink-codec.ts";
-import { type NetlinkCalls, check, eachAttribute } from "./netlink-calls.ts";
+import { type NetlinkCalls, check, eachAttribute } from "#broker/linux/netlink/netlink-calls.ts";
 
 /** IFLA_*, IFLA_INFO_* and IFLA_BRPORT_* of linux/if_link.h. */
 const ifla = {

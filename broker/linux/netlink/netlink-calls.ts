@@ -1,19 +1,9 @@
 // Synchronous netlink calls. The kernel handles a request inside send(2), so its answer can be read at once.
 
 import { lastErrno, socketCalls } from "#broker/linux/libc.ts";
-import {
-  type Message,
-  flag,
-  messageType,
-  readMessages,
-  writeMessage,
-} from "#broker/linux/netlink/netlink-codec.ts";
-import { NetlinkError } from "#broker/linux/netlink/netlink-error.ts";
-import {
-  failure,
-  openNotifications,
-  readNotification,
-} from "#broker/linux/netlink/notification-socket.ts";
+import { type Message, flag, messageType, readMessages, writeMessage } from "./netlink-codec.ts";
+import { NetlinkError } from "./netlink-error.ts";
+import { failure, openNotifications, readNotification } from "./notification-socket.ts";
 
 /** Shared by all sockets. The kernel puts at most 32 KiB into one part of a dump. */
 const buffer = Buffer.alloc(32 * 1024);
@@ -53,6 +43,13 @@ export class NetlinkCalls implements Disposable {
   /** {@link exchange} for one message. */
   call(type: number, flags: number, body: Buffer, answer?: (message: Message) => void): number {
     return this.exchange(writeMessage(type, flag.request | flags, 0, 0, body), answer);
+  }
+
+  /** The socket's netlink port. Notifications of its changes carry it. */
+  port(): number {
+    let own = 0;
+    this.call(messageType.nothing, flag.acknowledge, Buffer.alloc(0), ({ port }) => (own = port));
+    return own;
   }
 
   [Symbol.dispose](): void {
