@@ -1,7 +1,7 @@
 // Network cards by their MAC: names change from boot to boot, MACs do not.
 
 import { type Mac, macFromBytes } from "#core/address/address.ts";
-import { everyLink } from "#broker/linux/netlink/link-codec.ts";
+import { type LinkEntry, everyLink } from "#broker/linux/netlink/link-codec.ts";
 import {
   type Message,
   messageType,
@@ -20,13 +20,18 @@ const LINK_NAME = 3;
  * like are in it too: only a MAC that is known to be a card's says something.
  */
 export async function nicsByMac(netlink: Netlink): Promise<ReadonlyMap<Mac, string>> {
-  const links = await netlink.dump(messageType.getLink, everyLink(), readNic);
-  return new Map(
+  return namesByMac(await netlink.dump(messageType.getLink, everyLink(), readNic));
+}
+
+/** The same for links that were read already. */
+export const namesByMac = (
+  links: readonly Pick<LinkEntry, "index" | "mac" | "name">[],
+): ReadonlyMap<Mac, string> =>
+  new Map(
     links
       .toSorted((one, other) => other.index - one.index)
-      .map(({ mac, name }): [Mac, string] => [mac, name]),
+      .flatMap(({ mac, name }): [Mac, string][] => (mac === undefined ? [] : [[mac, name]])),
   );
-}
 
 /** `undefined`: there is no such link, or it has no MAC. */
 export async function macOfLink(netlink: Netlink, index: number): Promise<Mac | undefined> {
