@@ -28,7 +28,7 @@ import { takeInstanceLock } from "#state/instance-lock.ts";
 import { interfaceIndex, trimHeap } from "#broker/linux/libc.ts";
 import { smallestMtu } from "#broker/linux/mtu.ts";
 import { type KernelChange, openWatch } from "#broker/linux/netlink/watch.ts";
-import { nicsByMac } from "#broker/linux/nic-names.ts";
+import { namesByMac } from "#broker/linux/nic-names.ts";
 import { openNodePorts, rememberNodePorts } from "#broker/linux/node-ports.ts";
 import { systemClock } from "#service/system-clock.ts";
 import { openUplinkRoutes } from "#broker/linux/uplink-routes.ts";
@@ -257,13 +257,16 @@ async function setUp(host: Host, opened: AsyncDisposableStack) {
 
 async function setUpNode(host: Host, opened: AsyncDisposableStack) {
   const { config, services, telemetry, health, clock, netlink, recorded, served } = host;
-  const nics = { byMac: () => nicsByMac(netlink), indexOf: interfaceIndex };
-  const poolFile = await withNicNames(recorded, nics.byMac);
   const mtu = createBridgeMtu(smallestMtu);
   const kernel = opened.use(openPortKernel(config.bridge));
   const ports = opened.use(
     rememberNodePorts(openNodePorts(netlink, config.nodeMemoryPath, health), kernel.setsPort),
   );
+  const nics = {
+    byMac: async () => namesByMac(await ports.links.observe()),
+    indexOf: interfaceIndex,
+  };
+  const poolFile = await withNicNames(recorded, nics.byMac);
   const common = { config, services, telemetry, health, now: () => clock.now() };
   const containers = { ...ports, bridge: config.bridge, ledger: services.ledger, namespaceId };
   const keeper = createNodeKeeper({
