@@ -16,6 +16,9 @@ import { DELETED, LAST, revisionOf, versionAt } from "./versions.ts";
 /** With the key behind the store's root. */
 export type ObservedAt = readonly [string, Observed];
 
+/** Reading an object back from its text makes it smaller, but costs time. That pays off from this many objects of a kind. */
+const COMPACT_FROM = 1_000;
+
 export class View {
   /** For the planner. Between its plans they are as the shelves. */
   readonly books = new Books();
@@ -135,7 +138,15 @@ export class View {
       this.books.apply({ ...identity, object: undefined });
       return this.#remove(before, versionAt(observed.revision, place));
     }
-    const read = readRecord(identity, observed, this.#expected.get(key)?.text === text);
+    const own = this.#expected.get(key);
+    const isOwn = own?.text === observed.value;
+    if (
+      isOwn &&
+      own.change.object !== undefined &&
+      this.books.all(identity.kind).size < COMPACT_FROM
+    )
+      return this.#put(before, { ...own.change, version: versionAt(observed.revision, own.n) });
+    const read = readRecord(identity, observed, isOwn);
     if ("value" in read) return this.#put(before, read.value);
     const { fault } = read;
     const from = poolNamedIn(identity, observed.value) ?? before?.from;
