@@ -1,11 +1,11 @@
-// docs/promises.md and the tests speak of the same promises: each is named by a test, and none is named that is not there.
+// test/promises.md and the tests speak of the same promises: each is named by a test, and none is named that is not there.
 
 import { globSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { expect, test } from "vitest";
 
 const ROOT = resolve(import.meta.dirname, "..");
-const PAGE = "docs/promises.md";
+const PAGE = "test/promises.md";
 const NUMBER = /\b(?:NODE|CLOUD|CNI|DHCP)-\d+\b/g;
 
 const promises = read(PAGE).flatMap(({ text }) =>

@@ -29,7 +29,7 @@ interface Departure {
 export type CaseRun = (driver: Driver) => Promise<void>;
 
 export interface Case {
-  /** The promise in docs/promises.md that it belongs to. A subject departs from all cases of a promise at once. */
+  /** The promise in test/promises.md that it belongs to. A subject departs from all cases of a promise at once. */
   readonly id: string;
   readonly title: string;
   /** Run for each of the subject's versions, instead of for its newest. */
