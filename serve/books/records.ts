@@ -9,7 +9,7 @@ import { poolSpec } from "#core/ipam/kinds/ip-pool.ts";
 import { storedMetadata } from "#core/ipam/kinds/metadata.ts";
 import { vipSpec } from "#core/ipam/kinds/proxy.ts";
 import { allocationStatus, claimStatus, poolStatus, vipStatus } from "#core/ipam/kinds/status.ts";
-import type { Item } from "#serve/objects.ts";
+import type { Item, Version } from "#serve/objects.ts";
 import { intern, internFields } from "./intern.ts";
 import { versionAt } from "./versions.ts";
 
@@ -98,7 +98,7 @@ export function readRecord(
     spec: intern(spec),
     status: internFields(status),
   };
-  const item = {
+  const placed = {
     kind: intern(identity.kind),
     project: intern(identity.project),
     namespace: intern(identity.namespace),
@@ -107,10 +107,15 @@ export function readRecord(
     from: intern(from),
     requestId,
     byOperator,
-    version: versionAt(revision, n),
   };
   // The schema of this kind has validated the object.
-  return { value: item as Item };
+  return { value: itemOf(placed as Placed, versionAt(revision, n)) };
+}
+
+/** Gives all items the same fields. V8 stores a literal in less memory than a spread copy. */
+export function itemOf(placed: Placed, version: Version): Item {
+  const { kind, project, namespace, name, object, from, requestId, byOperator } = placed;
+  return { kind, project, namespace, name, object, from, requestId, byOperator, version } as Item;
 }
 
 export function writeRecord({ object, from, requestId, byOperator }: Placed, n: number): string {

@@ -9,7 +9,7 @@ import type { Change, Item, Version } from "#serve/objects.ts";
 import { ChangeFeed } from "./change-feed.ts";
 import { ClusterObjects } from "./cluster-objects.ts";
 import { type Nonsense, type NonsenseEntry, poolNamedIn } from "./nonsense.ts";
-import { type WrittenChange, parseKey, readRecord } from "./records.ts";
+import { type WrittenChange, itemOf, parseKey, readRecord } from "./records.ts";
 import { Shelf } from "./shelf.ts";
 import { DELETED, LAST, revisionOf, versionAt } from "./versions.ts";
 
@@ -145,7 +145,7 @@ export class View {
       own.change.object !== undefined &&
       this.books.all(identity.kind).size < COMPACT_FROM
     )
-      return this.#put(before, { ...own.change, version: versionAt(observed.revision, own.n) });
+      return this.#put(before, itemOf(own.change, versionAt(observed.revision, own.n)));
     const read = readRecord(identity, observed, isOwn);
     if ("value" in read) return this.#put(before, read.value);
     const { fault } = read;

@@ -19,7 +19,9 @@ const manifest = (kind: string, name: string, spec: object, group = "ipam.cocoon
   JSON.stringify({ apiVersion: `${group}/v1alpha1`, kind, metadata: { name }, spec });
 const child = (name: string, parent: string, prefixLength: number) =>
   manifest("IPPool", name, { parentPoolRef: { name: parent }, prefixLength });
-const together = (...manifests: readonly string[]) => manifests.join("\n---\n");
+/** With a leading marker: otherwise older kubectl versions read the text as JSON. */
+const together = (...manifests: readonly string[]) =>
+  manifests.map((one) => `---\n${one}\n`).join("");
 
 const HIERARCHY = together(
   manifest("IPPool", "env", { cidr: "10.32.0.0/16" }),
