@@ -77,7 +77,7 @@ fmt: ## Bring every file into the one format
 check: lint ## Everything that can be judged without running: format, mistakes, types
 	@npm run --silent fmt:check
 
-bench: setup build ## Measure what guests and pods feel, and what it costs, against others (as root, half an hour)
+bench: setup build ## Measure speed and memory beside Kea, dnsmasq and host-local (as root, about ten minutes)
 	@npm run --silent bench
 
 bench-compare: setup ## Build another revision too and print ratios: make bench-compare BASE=<revision>

@@ -72,7 +72,7 @@ test("with real brokers, an etcd and a GKE that keeps its own books", async () =
     expect
       .poll(() => next.tryCocoonNet(...takeOver))
       .toMatchObject({ code: 5, stderr: expect.stringContaining(why) });
-  await isRefused("node-1 lives");
+  await isRefused("node-1 is alive");
   await broker.kill();
   await isRefused("node-1 runs, says its cloud");
   await site.powerOff(1);
