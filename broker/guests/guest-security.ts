@@ -210,6 +210,7 @@ export function createGuestSecurity(options: GuestSecurityOptions): GuestSecurit
     },
     async run(signal) {
       await runTasks([watch, upkeep], signal);
+      ports.sync();
       await saveMacs().catch(trouble);
     },
   };

@@ -70,6 +70,7 @@ export function limitPorts({
     async (request, port) => {
       if (isOwn(port, request.mac)) await vms[message](request);
       else problems.spoofed(port, request.mac, message);
+      ports.sync();
     };
 
   return {
@@ -82,6 +83,8 @@ export function limitPorts({
         if (port !== undefined && answer.kind === "offer") charges.charge(port, answer.ip, mac);
         if (port !== undefined && answer.kind === "limited")
           problems.dropped({ port, mac, reason: "pool-reserve" });
+        // No commit follows that would store the port's first MAC.
+        if (answer.kind !== "offer") ports.sync();
         return answer;
       };
       const answer = vms.offer(Object.assign(admitted, request));
@@ -109,6 +112,7 @@ export function limitPorts({
         return outcome;
       } finally {
         charges.track(-1, mac);
+        ports.sync();
       }
     },
     release: giveUp("release"),

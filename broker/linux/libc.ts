@@ -3,16 +3,10 @@
 import koffi from "koffi";
 
 const libc = koffi.load("libc.so.6");
-/** IFNAMSIZ of linux/if.h. */
-const NAME_BYTES = 16;
 
 const nameToIndex = libc.func("unsigned int if_nametoindex(const char *)") as (
   name: string,
 ) => number;
-const indexToName = libc.func("char *if_indextoname(unsigned int, void *)") as (
-  index: number,
-  into: Buffer,
-) => string | null;
 
 const mallocTrim = libc.func("int malloc_trim(size_t)") as (left: number) => number;
 
@@ -24,10 +18,6 @@ export function interfaceIndex(name: string): number | undefined {
   const index = nameToIndex(name);
   return index === 0 ? undefined : index;
 }
-
-/** Name of the network interface with that index in this namespace; `undefined` when there is none. */
-export const interfaceName = (index: number): string | undefined =>
-  indexToName(index, Buffer.alloc(NAME_BYTES)) ?? undefined;
 
 /** `recv` and its kin on a socket that Node's own modules cannot hold; a negative result is followed by {@link lastErrno}. */
 export const socketCalls = {

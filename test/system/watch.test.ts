@@ -50,6 +50,27 @@ it.each(changes)("tells of a changed $kind", async ({ kind, line }) => {
   await waitFor(() => watch.seen.some((change) => change.kinds.has(kind)), LIMIT);
 });
 
+it("does not report taps that come and go, nor their bridge", async () => {
+  addBridge();
+  using watch = watched(0xffff);
+  const kindsAround = async (number: number) => {
+    const tap = `tap${number}`;
+    for (const line of [
+      `tuntap add ${tap} mode tap`,
+      `link set ${tap} master cni0 up`,
+      `link del ${tap}`,
+    ])
+      run(`ip ${line}`);
+    run(`ip rule add priority ${number}`);
+    await waitFor(() => watch.seen.some(({ kinds }) => kinds.has("rule")), LIMIT);
+    return watch.seen.splice(0).flatMap(({ kinds }) => [...kinds]);
+  };
+  // Otherwise a lone port would change the bridge's carrier and MAC.
+  run("ip link set cni0 down address 02:cc:00:00:00:01");
+  await kindsAround(1);
+  expect(await kindsAround(2)).toEqual(["rule"]);
+});
+
 it("does not tell of our own changes", async () => {
   addBridge();
   await using netlink = openNetlink();
