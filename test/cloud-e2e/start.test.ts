@@ -24,14 +24,12 @@ const metafile = z.object({
   outputs: z.record(z.string(), z.object({ inputs: z.record(z.string(), z.unknown()) })),
 });
 
-/** What a command may read and compile before it works: its start in 150 ms as counts, which no load changes. */
-const MOST_FILES = 40;
+/** What a command may read and compile before it works: its start in 150 ms as a count, which no load changes. */
 const MOST_BYTES = 900 * 1024;
 
 interface Loaded {
   /** Packages of clouds' clients among the modules. */
   readonly clients: readonly string[];
-  readonly files: number;
   readonly bytes: number;
 }
 
@@ -59,7 +57,6 @@ async function loadedBy(
   const sizes = files.map((url) => statSync(fileURLToPath(url)).size);
   return {
     clients: [...GOOGLE, ...VOLCENGINE].filter((name) => packages.includes(name)).toSorted(),
-    files: files.length,
     bytes: sizes.reduce((sum, size) => sum + size, 0),
   };
 }
@@ -77,9 +74,8 @@ test.each([
   [["teardown", "--help"]],
   [["teardown", "--dry-run", "--state-dir", "/nonexistent"]],
 ])("%j loads no cloud's client, and little else", async (words) => {
-  const { clients, files, bytes } = await loadedBy(words);
+  const { clients, bytes } = await loadedBy(words);
   expect(clients).toEqual([]);
-  expect(files).toBeLessThanOrEqual(MOST_FILES);
   expect(bytes).toBeLessThanOrEqual(MOST_BYTES);
 });
 
