@@ -32,7 +32,7 @@ export async function* linesOf(
     const lines = (rest + chunk).split("\n");
     rest = lines.pop() ?? "";
     if (rest.length > maxLength)
-      throw new BrokerError("internal", `${who} sent an event without end`, {
+      throw new BrokerError("internal", `${who} sent an event that is too long`, {
         hint: "report this with its version",
       });
     yield* lines;

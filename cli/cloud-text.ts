@@ -22,7 +22,7 @@ export function cloudInWords({
 /** Where pool.json and the cloud disagree. */
 export const differencesInWords = (differences: readonly Difference[]): string =>
   differences.length === 0
-    ? "the cloud is as pool.json says\n"
+    ? "the cloud matches pool.json\n"
     : formatTable(
         ["WHAT", "POOL.JSON", "CLOUD", "NEXT"],
         differences.map(({ what, recorded, found, hint }) => [what, recorded, found, hint]),

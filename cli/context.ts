@@ -70,7 +70,7 @@ function interruption(): () => AbortSignal {
   const stop = (made: AbortController, why: string): void =>
     made.abort(
       new BrokerError("provisioning-unfinished", `stopped by ${why}`, {
-        hint: "run the same command again: it goes on from there",
+        hint: "run the same command again to resume",
       }),
     );
   for (const stream of [process.stdout, process.stderr])

@@ -6,7 +6,7 @@ import type { Context } from "./context.ts";
 const STANDARD_OUTPUT = "-";
 
 export const copyDestination = (): Argument =>
-  new Argument("<path>", "the file, replaced when the copy is whole; - is standard output");
+  new Argument("<path>", "the file, replaced once the backup is complete; - is standard output");
 
 export async function giveCopy(
   { terminal }: Context,

@@ -4,7 +4,7 @@ import { Argument, Option } from "commander";
 
 /** `usage`: `<kind>` or `[kind]`. The server says which there are: these are for help and completion, and no others are refused. */
 export function kindArgument(usage: string): Argument {
-  const argument = new Argument(usage, "for example ippool; the server names all that it has");
+  const argument = new Argument(usage, "for example ippool");
   argument.argChoices = [
     "ippools",
     "ipclaims",
@@ -21,13 +21,16 @@ export const namespaceOption = (): Option =>
 
 /** For lists that are of all namespaces by themselves. */
 export const narrowingOption = (): Option =>
-  new Option("-n, --namespace <name>", "only those of this namespace");
+  new Option("-n, --namespace <name>", "only objects in this namespace");
 
 export const selectorOption = (): Option =>
-  new Option("-l, --selector <labels>", "only those with these labels, for example env=prod,!old");
+  new Option(
+    "-l, --selector <labels>",
+    "only objects with these labels, for example env=prod,!old",
+  );
 
 export const watchOption = (): Option =>
-  new Option("-w, --watch", "go on with what changes, until interrupted");
+  new Option("-w, --watch", "show changes until interrupted");
 
 export const manifestsOption = (what: string): Option =>
   new Option(

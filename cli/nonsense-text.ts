@@ -10,6 +10,6 @@ export function tellNonsense(terminal: Terminal, nonsense: readonly Nonsense[]):
   const warn = (text: string) =>
     terminal.err(`${terminal.colour("yellow", "warning")}: ${oneLine(text)}\n`);
   for (const { key, fault } of nonsense.slice(0, MAX_TOLD))
-    warn(`${key} makes no sense and is left out: ${fault}`);
+    warn(`${key} is invalid and was skipped: ${fault}`);
   if (nonsense.length > MAX_TOLD) warn(`and ${nonsense.length - MAX_TOLD} more entries`);
 }

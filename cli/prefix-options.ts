@@ -23,6 +23,6 @@ function prefixOf(flag: string, text: string): Prefix {
   const prefix = parsePrefix(text);
   if (prefix !== undefined && !hasHostBits(text)) return prefix;
   throw new BrokerError("invalid-request", `--${flag} ${JSON.stringify(text)} is no range`, {
-    hint: "write it in CIDR notation without bits behind its length, for example 172.20.0.0/16",
+    hint: "write it in CIDR notation without host bits, for example 172.20.0.0/16",
   });
 }

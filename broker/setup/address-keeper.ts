@@ -79,7 +79,7 @@ export function createAddressKeeper(options: AddressKeeperOptions): AddressKeepe
   function tell(gone: readonly Ip[]): void {
     if (gone.length === 0) return health.clear(ABOUT);
     const more = gone.length > SHOWN ? ` and ${gone.length - SHOWN} more` : "";
-    const text = `gone from pool.json while somebody holds them: ${gone.slice(0, SHOWN).join(", ")}${more}; they are served until their holders leave them, and then given to nobody`;
+    const text = `removed from pool.json while leased: ${gone.slice(0, SHOWN).join(", ")}${more}; they are served until their leases end, and are not leased again`;
     health.warn(ABOUT, text);
     log.warn(text);
   }

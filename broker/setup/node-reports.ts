@@ -69,7 +69,7 @@ export function nodeReports(
       telemetry.log.warn(text);
     },
     contested(item) {
-      const message = `somebody else keeps changing ${item}; it is put right less often`;
+      const message = `another program keeps changing ${item}; the broker now repairs it less often`;
       health.warn(item, message);
       telemetry.log.warn({ item }, message);
     },

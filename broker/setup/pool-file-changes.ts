@@ -11,7 +11,7 @@ export async function poolFileChanges(served: PoolFile, path: string): Promise<r
     if (found === undefined) return ["the file is gone"];
     return poolChanges(served, found).map(
       ({ name, from, to }) =>
-        `${name}: ${to} in the file, ${from} served; restart the broker to take the file up`,
+        `${name}: ${to} in the file, ${from} served; restart the broker to apply the file`,
     );
   } catch (thrown) {
     return [`not readable any more: ${toBrokerError(thrown).message}`];

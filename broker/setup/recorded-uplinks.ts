@@ -70,7 +70,7 @@ export function createUplinks(input: UplinksInput): Keeper | undefined {
       const message =
         change.change === "delete-agent-route"
           ? "the guest agent keeps putting back its local route for this node's addresses; switch that off: docs/gke.md"
-          : `somebody else keeps changing what ${item} puts right; it is put right less often`;
+          : `another program keeps undoing ${item}; the broker now repairs it less often`;
       health.warn("uplinks", message);
       telemetry.log.warn({ item }, message);
     },

@@ -7,7 +7,7 @@ import { addSettings } from "#cli/setting-options.ts";
 
 export function serveCommand(context: Context): Command {
   const command = new Command("serve").description(
-    "serve pools and claims to kubectl and to our own commands, in the foreground (systemd runs this)",
+    "serve pools and claims to kubectl and cocoon-net, in the foreground (systemd runs this)",
   );
   addSettings(command, "serve").addHelpText(
     "after",

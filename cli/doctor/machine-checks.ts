@@ -138,7 +138,7 @@ export function checkRuntime({ runtimes }: MachineFacts): Finding {
     : warning(
         "container runtime",
         "neither containerd's nor CRI-O's socket is there",
-        "start the runtime, if containers shall run on this node",
+        "start the runtime, if containers should run on this node",
       );
 }
 

@@ -20,7 +20,7 @@ export function checkBridge(
   config: DoctorConfig,
 ): Finding {
   const name = `bridge ${config.bridge}`;
-  if (bridgeAddresses === undefined) return ok(name, "does not exist yet; the broker makes it");
+  if (bridgeAddresses === undefined) return ok(name, "does not exist yet; the broker creates it");
   const ofBlocks = new Set(pool?.blocks.map(({ gateway }) => String(gateway)));
   const [first, ...more] = bridgeAddresses.filter((one) => !ofBlocks.has(one.split("/")[0] ?? ""));
   const wanted = gatewayPrefix(pool);

@@ -34,7 +34,7 @@ function nicFindings({ nic, state, addresses, managers }: SecondaryNic): readonl
     findings.push(
       problem(
         check,
-        `has ${addresses.join(" ")}: replies of guests may leave by the wrong way`,
+        `has ${addresses.join(" ")}: replies of guests may leave through the wrong interface`,
         `ip -4 address flush dev ${nic}, and keep DHCP clients away from it`,
         symptoms.unreachable,
       ),
@@ -77,7 +77,7 @@ export function checkGuestAgent({
           `its local route ${route} swallows the guests' packets`,
           brokerState === "running"
             ? `ip route del local ${route} table local proto 66; the broker removes it too when it comes back: see its log`
-            : `start the broker, which removes it and keeps it gone; by hand: ip route del local ${route} table local proto 66`,
+            : `start the broker, which removes it whenever it appears; by hand: ip route del local ${route} table local proto 66`,
           symptoms.unreachable,
         ),
       );

@@ -64,7 +64,7 @@ test("adopt asks no cloud; --verify reads it, says what differs, and nothing is 
   expect(await fake.calls()).toEqual([]);
   const verified = await node.tryCocoonNet(...adopt(world.subnet), "--verify");
   expect(verified.code, verified.stdout).toBe(0);
-  expect(verified.stdout).toContain("the cloud is as pool.json says");
+  expect(verified.stdout).toContain("the cloud matches pool.json");
   const init = await node.tryCocoonNet(...world.init);
   expect(init.code).toBe(2);
   expect(init.stderr).toMatch(/was adopted/);
@@ -112,7 +112,7 @@ test("on Volcengine: a node made by hand is adopted before its card is plugged i
   expect(await fake.calls()).toEqual([]);
   const verified = await node.tryCocoonNet(...adopt, "--verify");
   expect(verified.code, verified.stdout).toBe(0);
-  expect(verified.stdout).toContain("the cloud is as pool.json says");
+  expect(verified.stdout).toContain("the cloud matches pool.json");
   expect(await differences(world)).toEqual([]);
   const doctor = await node.tryCocoonNet("doctor");
   expect(doctor.stdout).toContain("cloud: is as pool.json says");

@@ -66,7 +66,7 @@ test.each([
       await fake.fail({ call, nth: 1, kind: "denied" });
       const refused = await node.tryCocoonNet(...init);
       expect(refused.code, refused.stderr).toBe(6);
-      expect(refused.stderr).toContain("the cluster has the subnet back");
+      expect(refused.stderr).toContain("the subnet was returned to the cluster");
       expect(existsSync(poolPath(node))).toBe(false);
       expect(await blocksOf("node-1")).toEqual([]);
     }

@@ -77,7 +77,7 @@ test("a block that goes while somebody holds an address of it serves him until h
   await using other = await bindGuest("udhcpc", second, node.folder);
   const ip = await other.address();
   await change(node, { blocks: [] });
-  const warning = expect.stringContaining(`gone from pool.json while somebody holds them: ${ip}`);
+  const warning = expect.stringContaining(`removed from pool.json while leased: ${ip}`);
   await waitFor(async () => (await node.status()).warnings.some((text) => text.includes(ip)), {
     what: "a warning",
   });
