@@ -34,7 +34,7 @@ test("leases --cluster lists them, and names those that are not where they belon
 10.1.101.1   a     leased   -                        -        -
 10.1.200.1   b     leased   -                        -        -
 `);
-  expect(err).toContain("/cocoon-net/pool/10.1.10.6 makes no sense");
+  expect(err).toContain("/cocoon-net/pool/10.1.10.6 is invalid");
   expect(err).toContain(
     "conflict: 10.1.100.77: b has it, but it lies in 10.1.100.0/23 of a\nconflict: 10.1.200.1: b has it, but it lies in nobody's block\n",
   );
