@@ -198,7 +198,7 @@ function understand<Schema extends z.ZodMiniType>(schema: Schema, text: string):
   const issue = parsed.error.issues[0];
   throw new BrokerError(
     "unsupported-version",
-    `the broker's answer is not understood: ${issue?.path.join(".") ?? ""} ${issue?.message ?? ""}`,
+    `the broker's answer is invalid: ${issue?.path.join(".") ?? ""} ${issue?.message ?? ""}`,
     {
       hint: "broker and command must be at most two minor versions apart; compare `cocoon-net --version` with the running broker",
     },

@@ -88,7 +88,7 @@ export function understood<Schema extends z.ZodMiniType>(
   const { path = [], message = "" } = parsed.error.issues[0] ?? {};
   throw new BrokerError(
     "unsupported-version",
-    `the server's answer is not understood: ${path.join(".")} ${message}`,
+    `the server's answer is invalid: ${path.join(".")} ${message}`,
     { hint: "compare the versions of command and server; see that --server names cocoon-net's" },
   );
 }

@@ -38,7 +38,7 @@ const meanings: Readonly<Record<number, Meaning>> = {
     code: "permission-denied",
     hint: "pass a valid token with --token-file",
   },
-  403: { code: "permission-denied", hint: "use another pool, or ask an operator for the right" },
+  403: { code: "permission-denied", hint: "use another pool, or ask an operator for access" },
   404: {
     code: "unknown-object",
     hint: "`cocoon-net get <kind> --all-namespaces` lists the existing objects",

@@ -33,7 +33,7 @@ export async function requireConsent({ terminal }: Context, consent: Consent): P
   throw new BrokerError("not-confirmed", `nothing was changed: ${consent.because.join("; ")}`, {
     hint:
       answer === undefined
-        ? `without a terminal nobody can be asked: give ${flag} to go on all the same`
+        ? `there is no terminal to ask on: give ${flag} to confirm`
         : `run the same command again and answer y, or give ${flag}`,
   });
 }

@@ -26,7 +26,7 @@ export async function leaveInCluster(context: Context, config: Config): Promise<
   const { leaveCluster } = (await import("#cli/cluster/work.ts")).clusterWork;
   try {
     if (await leaveCluster(config, () => context.store(config)))
-      context.terminal.err("nothing was made: the cluster has the subnet back\n");
+      context.terminal.err("nothing was created; the subnet was returned to the cluster\n");
   } catch (thrown) {
     context.terminal.err(
       `warning: the subnet stays this node's in the cluster: ${inWords(thrown)}\nfree it by ${forgetting(config.nodeName)}\n`,

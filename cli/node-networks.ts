@@ -99,7 +99,7 @@ const warningsOf = (kept: NetworkFile, { displaces }: DefaultChange): readonly s
   `${keptInWords(kept)}; agree with --make-default`,
   ...(displaces
     ? [
-        `${guestNetwork.fileName} is written all the same: a runtime that takes the first network by name takes it before ${kept.fileName}, and it gives containers no address`,
+        `${guestNetwork.fileName} is written anyway: a runtime that takes the first network by name takes it before ${kept.fileName}, and it gives containers no address`,
       ]
     : []),
 ];

@@ -22,7 +22,7 @@ export const clusterSettings = {
       fallback:
         "none: the node stands alone; serve has an embedded one in serve/store of the state folder",
       meaning:
-        "The central store, where nodes are registered and their leases seen by all: etcd://…, redis://… or embedded:/path.",
+        "The central store of the cluster's nodes and leases: etcd://…, redis://… or embedded:/path.",
       usedBy: storeCommands,
       isUntold: true,
     },

@@ -36,53 +36,53 @@ export const settings = {
     z.optional(z.enum(["gke", "volcengine", "local"], "is not one of gke, volcengine, local")),
     {
       placeholder: "name",
-      fallback: "that of pool.json, else detected",
+      fallback: "from pool.json, else detected",
       meaning: "The cloud that the addresses come from; local: none.",
       usedBy: [...setUp, "daemon", "teardown", "doctor"],
     },
   ),
   nodeName: setting("text", "node-name", z.optional(plainName), {
     placeholder: "name",
-    fallback: "that of pool.json, else the host name",
+    fallback: "from pool.json, else the host name",
     meaning:
-      "Name of this node in pool.json and, on a cloud, in the names of what is made for it; teardown needs it when pool.json is lost.",
+      "The node's name, also used to name its cloud resources. teardown needs it if pool.json is lost.",
     usedBy: [...setUp, "daemon", "teardown"],
   }),
   subnet: setting("text", "subnet", z.optional(cidr), {
     placeholder: "cidr",
-    fallback: "that of pool.json, else from the cluster; without --store it must be given",
+    fallback: "from pool.json, else from the cluster; without --store it must be given",
     meaning: "The block that this node's addresses are taken from.",
     usedBy: ["init", "adopt", "doctor"],
   }),
   poolSize: setting("number", "pool-size", z.optional(numberOr("auto", 1, POOL_SIZE_LIMIT)), {
     placeholder: "count|auto",
     fallback:
-      "that of pool.json, else 140 for init, 253 for adopt, the whole subnet for adopt --platform local",
+      "from pool.json, else 140 for init, 253 for adopt, the whole subnet for adopt --platform local",
     meaning:
-      "How many addresses of the subnet the node may give away; auto: as many as it needs, with further blocks of the cluster on GKE (docs/cluster.md).",
+      "How many addresses of the subnet the node may lease. With auto, the pool grows on demand (docs/cluster.md).",
     usedBy: provisioning,
   }),
   gateway: setting("text", "gateway", z.optional(ipAddress), {
     placeholder: "ip",
-    fallback: "that of pool.json, else the first address of the subnet",
+    fallback: "from pool.json, else the first address of the subnet",
     meaning: "The bridge's address, which containers and guests use as their default gateway.",
     usedBy: provisioning,
   }),
   primaryNic: setting("text", "primary-nic", z.optional(interfaceName), {
     placeholder: "nic",
-    fallback: "that of pool.json, else the interface of the default route",
+    fallback: "from pool.json, else the interface of the default route",
     meaning: "The node's main network interface.",
     usedBy: provisioning,
   }),
   dns: setting("list", "dns", z._default(listOf(ipAddress), ["8.8.8.8", "1.1.1.1"]), {
     placeholder: "ip,...",
-    fallback: "those of pool.json, else 8.8.8.8,1.1.1.1",
-    meaning: "Name servers that guests are told by DHCP.",
+    fallback: "from pool.json, else 8.8.8.8,1.1.1.1",
+    meaning: "DNS servers for DHCP clients.",
     usedBy: setUp,
   }),
   stateDir: setting("text", "state-dir", z._default(path, "/var/lib/cocoon/net"), {
     placeholder: "path",
-    meaning: "Folder of pool.json, the ledger and all else that is kept of this node.",
+    meaning: "Folder of pool.json, the ledger and the node's other state.",
     usedBy: [...nodeCommands, "serve", "kubeconfig", "store"],
   }),
   leaseFile: setting("text", "lease-file", z.optional(path), {
@@ -117,20 +117,20 @@ export const settings = {
   }),
   dropCidr: setting("list", "drop-cidr", z._default(listOf(cidr), []), {
     placeholder: "cidr",
-    fallback: "those of pool.json, else none",
+    fallback: "from pool.json, else none",
     meaning:
-      "Traffic forwarded from the bridge to this range is dropped; may be repeated. With an IPv6 range the node takes no IPv6 at all from the bridge.",
+      "Traffic forwarded from the bridge to this range is dropped; may be repeated. With an IPv6 range the node accepts no IPv6 from the bridge.",
     usedBy: setUp,
   }),
   dropInternalAccess: setting("switch", "drop-internal-access", offByDefault, {
-    fallback: "that of pool.json, else false",
+    fallback: "from pool.json, else false",
     meaning: "Traffic forwarded from the bridge to the node's own subnet is dropped.",
     usedBy: setUp,
   }),
   manageIptables: setting("switch", "manage-iptables", offByDefault, {
-    fallback: "that of pool.json, else false",
+    fallback: "from pool.json, else false",
     meaning:
-      "Lets the broker make its iptables rules on an adopted node too; recorded in pool.json.",
+      "Lets the broker manage its iptables rules on an adopted node too; recorded in pool.json.",
     usedBy: ["adopt"],
   }),
   skipIptables: setting("switch", "skip-iptables", offByDefault, {
@@ -150,7 +150,7 @@ export const settings = {
     {
       placeholder: "mode",
       meaning:
-        "sync: an answer leaves after the change is on disk. relaxed: the disk follows within 100 ms.",
+        "sync: reply after the change is on disk. relaxed: reply at once, and flush within 100 ms.",
       usedBy: ["daemon"],
     },
   ),
@@ -176,13 +176,12 @@ export const settings = {
   caFile: setting("text", "ca-file", z.optional(path), {
     placeholder: "path",
     fallback: "none",
-    meaning:
-      "Certificates (PEM) that are trusted beside the usual ones, for a cloud behind a proxy or an endpoint of one's own.",
+    meaning: "Additional trusted CAs (PEM), for a proxy or a private cloud endpoint.",
     usedBy: [...setUp, "status", "doctor", "teardown"],
   }),
   makeDefault: setting("switch", "make-default", offByDefault, {
     meaning:
-      "Agrees that our network replaces another as the container runtime's default; noted in pool.json.",
+      "Makes cocoon-net the container runtime's default network, even if another exists; recorded in pool.json.",
     usedBy: [...setUp, "conflist"],
   }),
   securityGroup: setting("list", "security-group", z._default(listOf(plainName), []), {
@@ -195,14 +194,14 @@ export const settings = {
     usedBy: ["init"],
   }),
   movable: setting("switch", "movable", offByDefault, {
-    fallback: "that of pool.json, else false",
+    fallback: "from pool.json, else false",
     meaning:
       "Makes each address an alias range of its own, at most 150 an interface, so that it can move to another node (GKE; docs/cluster.md).",
     usedBy: ["init", "takeover"],
   }),
   includeUntagged: setting("switch", "include-untagged", offByDefault, {
     meaning:
-      "Teardown also removes what pool.json records without our tag or journal: interfaces, if instance, subnet and name agree (Volcengine); the alias range, if range and node agree (GKE).",
+      "Also removes untagged resources that pool.json lists, such as the Go version's. On Volcengine, an interface's instance, subnet and name must match. On GKE, the alias's range and node must match.",
     usedBy: ["teardown"],
   }),
   ...operatorSettings,
@@ -225,26 +224,26 @@ export const settings = {
     "number",
     "dhcp.leasesPerPort",
     z._default(wholeNumber(0, 65_536), 32),
-    "How many addresses guests behind one port of the bridge may have taken, those that rest after them included; 0: any number.",
+    "Address limit for each bridge port, including addresses that are cooling down; 0 means no limit.",
   ),
   dhcpDomain: fileOnly(
     "text",
     "dhcp.domain",
     z.optional(plainName),
-    "Domain name that guests are told (option 15).",
+    "Domain name for DHCP clients (option 15).",
     "none",
   ),
   dhcpSearch: fileOnly(
     "list",
     "dhcp.search",
     z._default(listOf(plainName), []),
-    "Search list that guests are told (option 119).",
+    "Search list for DHCP clients (option 119).",
   ),
   dhcpNtp: fileOnly(
     "list",
     "dhcp.ntp",
     z._default(listOf(ipAddress), []),
-    "Time servers that guests are told (option 42).",
+    "Time servers for DHCP clients (option 42).",
   ),
 } as const;
 

@@ -100,7 +100,7 @@ function refuseOther(request: AdoptionRequest, existing: PoolFile | undefined): 
   const state = provisioningOf(existing)?.state;
   if (state !== undefined && state !== "adopted")
     throw refuse(
-      "this node's pool was made by cocoon-net init; adopting it would leave what init made in the cloud to nobody",
+      "this node's pool was made by cocoon-net init; adopting it would orphan its cloud resources",
       "run cocoon-net init again to repair it, or cocoon-net teardown first",
     );
 }
@@ -109,7 +109,7 @@ function warningsOf(request: AdoptionRequest, pool: PoolFile): readonly string[]
   const warnings: string[] = [];
   if (pool.primaryNIC === "")
     warnings.push(
-      "no default route: nothing is known of a primary NIC; name it with --primary-nic if there is one",
+      "no default route: the primary NIC is unknown; name it with --primary-nic if there is one",
     );
   if (capabilitiesOf(request.platform).secondaryNics && pool.secondaryNICs.length === 0)
     warnings.push(

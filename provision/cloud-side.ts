@@ -40,7 +40,7 @@ export async function readCloudSide(
     return { ...side, differences };
   } catch (thrown) {
     const unread = late.aborted
-      ? `${platform} did not tell everything within ${CLOUD_PATIENCE_MS / 1_000} s; try again, or leave it out with --no-cloud`
+      ? `${platform} did not finish answering within ${CLOUD_PATIENCE_MS / 1_000} s; try again, or leave it out with --no-cloud`
       : toBrokerError(thrown).message;
     return { ...side, unread };
   }

@@ -21,5 +21,5 @@ export const isAdopted = (pool: PoolFile): boolean => provisioningOf(pool)?.stat
 
 export const remedyOf = (pool: PoolFile): string =>
   isAdopted(pool)
-    ? "put it right by hand, then check with cocoon-net adopt --verify"
+    ? "correct it by hand, then check with cocoon-net adopt --verify"
     : "run cocoon-net init again";

@@ -73,7 +73,7 @@ export async function prepareInit<Observed, Work>(
     if (found.ips.length === 0 && !isEmptied)
       throw failure(
         "cloud-limit",
-        `no address could be had for ${draft.subnet}: ${degraded.join("; ") || "the cloud shows none"}`,
+        `no address could be obtained for ${draft.subnet}: ${degraded.join("; ") || "the cloud shows none"}`,
         "remove the cause and run cocoon-net init again, or undo it with cocoon-net teardown",
       );
     const pool = publishedPool(draft, begun, found, degraded);
@@ -123,13 +123,13 @@ function refuseOther(platform: string, { goal, identity, record: { pool } }: Ini
   const recorded = provisioningOf(pool);
   if (recorded?.state === "adopted")
     throw refuse(
-      "this node's pool was adopted; init would take over what somebody else made",
+      "this node's pool was adopted; init does not take over resources that it did not create",
       teardown,
     );
   if (recorded?.state === "removing")
     throw failure(
       "provisioning-unfinished",
-      "a teardown of this node was cut off",
+      "a teardown of this node was interrupted",
       "run cocoon-net teardown again, then init",
     );
   // What was made under a name is found by it: under another one it would be nobody's.

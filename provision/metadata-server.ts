@@ -77,7 +77,7 @@ export class MetadataServer {
     return failure(
       "cloud-unavailable",
       `the metadata server of ${this.#options.cloud} ${what}`,
-      "run this on the node itself, in the host's network namespace, then again",
+      "run this on the node itself, in the host's network namespace",
       cause,
     );
   }
@@ -115,7 +115,7 @@ export class MetadataServer {
     const wrong = refuse(answer) ?? (answer.status === 200 ? undefined : `HTTP ${answer.status}`);
     if (wrong !== undefined) throw new Error(wrong);
     const text = answer.text.trim();
-    if (!form.test(text)) throw new Error("the answer has not the form that it should have");
+    if (!form.test(text)) throw new Error("the answer is malformed");
     return text;
   }
 }

@@ -71,12 +71,12 @@ export function refuseUnfinished(plan: CloudPlan): void {
   if (left.length === 0) return;
   throw failure(
     "cloud-unavailable",
-    `every step was made, and the cloud still shows otherwise: ${left.join("; ")}`,
+    `all steps succeeded, but the cloud still differs: ${left.join("; ")}`,
     OTHERS,
   );
 }
 
-const OTHERS = "see who else changes this node in the cloud, then run the command again";
+const OTHERS = "find out what else changes this node in the cloud, then run the command again";
 
 async function runStep<Work>(
   step: CloudStep,

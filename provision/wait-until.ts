@@ -36,6 +36,6 @@ export async function waitUntil<Observed, Result>(wait: Wait<Observed, Result>):
   throw failure(
     "cloud-unavailable",
     `waited ${Math.round(patience.budget / 1_000)} s for ${what}; it is ${last || "unknown"}`,
-    "the cloud is slow or stuck: run the command again, it goes on from here",
+    "the cloud is slow or stuck: run the command again to resume",
   );
 }

@@ -27,8 +27,8 @@ function refuseUnfinished(file: PoolFile): PoolFile {
   const command = state === "provisioning" ? "init" : "teardown";
   throw new BrokerError(
     "provisioning-unfinished",
-    `cocoon-net ${command} of this node was cut off, so its addresses are not to be used`,
-    { hint: `run cocoon-net ${command} again: it goes on from there` },
+    `cocoon-net ${command} of this node was interrupted, so its addresses cannot be used yet`,
+    { hint: `run cocoon-net ${command} again to resume` },
   );
 }
 
@@ -49,7 +49,7 @@ export function blocksOf(file: PoolFile, path = "pool.json"): readonly [NodeBloc
   const subnet = parsePrefix(file.subnet);
   if (subnet === undefined) {
     throw new BrokerError("invalid-config", `subnet ${file.subnet} in ${path} is not a range`, {
-      hint: "write the file anew with cocoon-net adopt",
+      hint: "recreate the file with cocoon-net adopt",
     });
   }
   const ips = file.ips?.filter((ip) => containsIp(subnet, ip));

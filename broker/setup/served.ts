@@ -76,7 +76,7 @@ export function createServed(
     ];
     log.info(`reloaded: ${taken.length === 0 ? "nothing is new" : taken.join(", ")}`);
     for (const text of settingChanges(config, wanted))
-      log.warn(`${text}; restart the broker to take it up`);
+      log.warn(`${text}; restart the broker to apply it`);
     for (const text of await differences()) log.warn(`pool.json: ${text}`);
   }
 

@@ -39,7 +39,7 @@ export async function initCluster(context: Context, command: Command): Promise<v
   const { parent, dryRun = false, ...options }: Options = command.opts();
   if (parent === undefined || parent.length === 0)
     throw new BrokerError("invalid-request", "no range is given", {
-      hint: "name by --parent what nodes get their blocks from, for example 172.20.0.0/16",
+      hint: "set --parent to the range that nodes get their blocks from, for example 172.20.0.0/16",
     });
   const wanted: ClusterConfig = {
     id: randomUUID(),

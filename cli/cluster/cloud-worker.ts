@@ -38,7 +38,7 @@ function remoteClouds(): Remote {
   const opened = new Map<string, Promise<RemoteAccess>>();
   return (platform) => {
     if (!isCloud(platform))
-      throw new BrokerError("unsupported-platform", `${platform} is no cloud that can be asked`);
+      throw new BrokerError("unsupported-platform", `${platform} is not a supported cloud`);
     const access =
       opened.get(platform) ??
       withCloud(platform, { environment: cloudEnvironment() }, async ({ remote }) => remote);

@@ -37,7 +37,7 @@ async function isEmpty(central: CentralStore, node: string): Promise<boolean> {
   const { nodes } = await readNodes(central);
   const seen = nodes.find((one) => one.node === node && one.record !== undefined);
   if (seen?.record === undefined)
-    throw new BrokerError("unknown-lease", `${node} is no node of the cluster any more`);
+    throw new BrokerError("unknown-lease", `${node} is no longer in the cluster`);
   if (!seen.record.drain)
     throw new BrokerError("stale-call", `another command cancelled the drain of ${node}`);
   return seen.record.closed !== "" && (await leasedOn(central, seen)) === 0;

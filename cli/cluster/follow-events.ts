@@ -17,7 +17,7 @@ export async function followCluster(
   const central = await context.store(await context.config(command));
   await using _store = central.store;
   const events = await terminal.progress("reading the nodes", () => watchCluster(central, signal));
-  terminal.err("what happens in the cluster from now on:\n");
+  terminal.err("cluster events from now on:\n");
   const forPrograms = isForPrograms(command);
   for await (const event of events) {
     const at = rfc3339(now());
@@ -38,15 +38,13 @@ function describeClusterEvent(event: ClusterEvent): string {
     case "node.heard":
       return `node ${event.node} is alive`;
     case "node.silent":
-      return `node ${event.node} is not heard of any more`;
+      return `node ${event.node} is silent`;
     case "node.given-up":
       return `node ${event.node} was given up: ${event.step}`;
     case "node.settled":
-      return `node ${event.node} is not on its way out any more`;
+      return `node ${event.node} is no longer being reclaimed`;
     case "reclaim.suspended":
-      return event.reason === ""
-        ? "dead nodes' addresses may come back"
-        : `nothing is taken from any node: ${event.reason}`;
+      return event.reason === "" ? "reclaim resumed" : `reclaim paused: ${event.reason}`;
     case "subnet.taken":
       return `subnet ${event.subnet} taken by ${event.node} (epoch ${event.epoch})`;
     case "subnet.freed":
@@ -61,9 +59,9 @@ function describeClusterEvent(event: ClusterEvent): string {
     case "address.moving":
       return `${event.ip} goes from ${event.from} to ${event.to}: ${event.step}`;
     case "address.settled":
-      return `${event.ip} is not on its way any more`;
+      return `${event.ip} is no longer moving`;
     case "addresses.missed":
-      return "the store forgot some changes of addresses before they were read: cocoon-net leases --cluster shows what is there";
+      return "some address changes were missed; cocoon-net leases --cluster shows the current state";
     case "entry.nonsense":
       return `${event.key} makes no sense: ${event.fault}`;
     default:

@@ -44,7 +44,7 @@ export async function importFleet(
     throw new BrokerError(
       "address-unavailable",
       `${problems.length} problems: nothing was imported`,
-      { hint: "give one of each two nodes that overlap another subnet, or leave its file out" },
+      { hint: "give one node of each overlapping pair another subnet, or leave its file out" },
     );
   if (dryRun) return;
   await context.terminal.progress("writing the blocks", () => importNodes(central, config, nodes));

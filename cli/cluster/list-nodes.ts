@@ -50,7 +50,7 @@ function tellMoves(
     );
   }
   if (moves.length > MAX_MOVES)
-    terminal.err(`and ${moves.length - MAX_MOVES} more addresses are on their way\n`);
+    terminal.err(`and ${moves.length - MAX_MOVES} more addresses are moving\n`);
 }
 
 const sizeOf = ({ blocks, record }: SeenNode): number =>

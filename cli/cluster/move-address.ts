@@ -38,7 +38,7 @@ function inWords(step: Move["step"], { from, to }: Move): string {
     case "moving":
       return `the cloud takes it to ${to.node}, which can last a minute`;
     case "accepting":
-      return `${to.node} is asked to take it up`;
+      return `${to.node} is asked to serve it`;
     case "arriving":
       return `${to.node} takes it up`;
     default:

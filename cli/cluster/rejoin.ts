@@ -60,11 +60,11 @@ export async function rejoin(
       }
       if (isFinal())
         throw new BrokerError("provisioning-unfinished", ended, {
-          hint: "its own message says why; the next start goes on from there",
+          hint: "see its error above; the next start resumes",
         });
     }
   };
-  context.terminal.err(`${anew.subnet} is no longer this node's: it is set up anew\n`);
+  context.terminal.err(`${anew.subnet} is no longer this node's: setting the node up again\n`);
   if (pool?.subnet === anew.subnet) await run("teardown", []);
   await run(anew.command, anew.words);
   await rm(path, { force: true });

@@ -15,7 +15,7 @@ export function getCommand(context: Context): Command {
   const command = new Command("get")
     .description("show objects of one kind, or one of them")
     .addArgument(kindArgument("<kind>"))
-    .argument("[name]", "one of them")
+    .argument("[name]", "the object's name")
     .addOption(namespaceOption())
     .addOption(new Option("-A, --all-namespaces", "list objects in all namespaces"))
     .addOption(selectorOption())

@@ -7,10 +7,7 @@ import { addSettings } from "#cli/setting-options.ts";
 export function moveCommand(context: Context): Command {
   const command = new Command("move")
     .description("move one address to another node, with its guest's lease (gke)")
-    .argument(
-      "<address>",
-      "an IP address, the MAC of the guest that has it, or NAMESPACE/POD that it is kept for",
-    )
+    .argument("<address>", "an IP address, a VM's MAC, or NAMESPACE/POD of a sticky pod")
     .requiredOption("--to <node>", "the target node");
   addSettings(command, "move").addHelpText(
     "after",

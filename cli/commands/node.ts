@@ -21,7 +21,7 @@ export function nodeCommand(context: Context): Command {
 function showCommand(context: Context): Command {
   const command = new Command("show")
     .description("show a node's status, blocks and machine")
-    .argument("<node>")
+    .argument("<node>", "the node's name")
     .addOption(outputOption());
   addSettings(command, "node").addHelpText(
     "after",
@@ -36,7 +36,7 @@ function showCommand(context: Context): Command {
 function drainCommand(context: Context): Command {
   const command = new Command("drain")
     .description("stop allocation on a node, and wait until none of its addresses is in use")
-    .argument("<node>")
+    .argument("<node>", "the node's name")
     .addOption(new Option("--undo", "let the node allocate again"));
   addSettings(command, "node").addHelpText(
     "after",

@@ -20,11 +20,11 @@ export function storeCommand(context: Context): Command {
 
 function checkCommand(context: Context): Command {
   const command = new Command("check")
-    .description("say whether the store can serve a cluster, and what to do where it cannot")
+    .description("check that the store is fit for a cluster, and give a remedy for each fault")
     .addOption(outputOption());
   addSettings(command, "store").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net store check\n  cocoon-net store check --store 'etcd://10.0.0.2:2379,10.0.0.3:2379?ca=/etc/etcd/ca.crt'\n\nIt makes a few transactions under a key of its own, which goes with them.\nEnds with 7 when there is a problem; warnings alone end with 0.",
+    "\nExamples:\n  cocoon-net store check\n  cocoon-net store check --store 'etcd://10.0.0.2:2379,10.0.0.3:2379?ca=/etc/etcd/ca.crt'\n\nThe check writes a temporary key and deletes it.\nExits with 7 if there is a problem, and with 0 if there are only warnings.",
   );
   return command.action(async () => {
     const central = await context.store(await context.config(command));

@@ -62,7 +62,7 @@ function unread(pool: PoolFile, reason: string): readonly Finding[] {
   const cloud = warning(
     "cloud",
     `${pool.platform} could not be read: ${reason}`,
-    `give this command credentials that may read (docs/${pool.platform}.md), or leave the cloud out with --no-cloud`,
+    `give this command credentials with read access (docs/${pool.platform}.md), or leave the cloud out with --no-cloud`,
   );
   if (!capabilitiesOf(pool.platform).securityGroups) return [cloud];
   const blocks = vpcBlocks(pool);

@@ -71,7 +71,7 @@ async function changed(input: ListChange, asked: Asked): Promise<StepOutcome> {
     if (fault?.kind === "in-use") {
       await input.checkOwner?.();
       run.progress(
-        "the range is still in use; a range that was freed can be had after up to a minute",
+        "the range is still in use; a released range can take a minute to become available",
       );
       if (!(await transfer.pause())) throw fault;
       continue;
@@ -80,13 +80,13 @@ async function changed(input: ListChange, asked: Asked): Promise<StepOutcome> {
     if (fault === undefined) continue;
     // A repeated request is answered with the operation that an earlier run began: why that one failed may be over by now.
     if (!repeated && !passing.includes(fault.kind)) throw fault;
-    run.progress(`it was not made (${fault.message}); trying again`);
+    run.progress(`the change failed (${fault.message}); trying again`);
     await races.pause();
   }
   throw failure(
     "cloud-conflict",
-    `${input.target}: it changed under our hands ${MAX_RACES} times in a row`,
-    "see who else changes it in the cloud, then run the command again",
+    `${input.target}: another client changed it ${MAX_RACES} times in a row`,
+    "find out what else changes it in the cloud, then run the command again",
   );
 }
 

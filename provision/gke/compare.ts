@@ -31,13 +31,13 @@ export function compare(pool: PoolFile, observed: GkeObserved): readonly Differe
       "instance",
       provisioning?.node["instance"] ?? identity.instance,
       identity.instance,
-      "this disk is a copy, or the node was made anew: remove the state folder and run init with a --subnet of its own",
+      "this disk is a copy, or the node was recreated: remove the state folder and run init with a --subnet of its own",
     ),
     ...differ(
       `instance named ${instance.name}`,
       identity.instance,
       instance.id,
-      "the node was made anew under its name: run the command on the instance that lives now",
+      "the node was recreated with the same name: run the command on the current instance",
     ),
     ...differ(
       `alias range on ${nic.name} of ${instance.name}`,

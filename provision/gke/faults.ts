@@ -2,8 +2,8 @@
 
 import { CallFault, type FaultTable, type Refusal } from "#provision/fault.ts";
 
-const AGAIN = "run the command again: it goes on from there";
-const OTHERS = "see who else changes this node in the cloud, then run the command again";
+const AGAIN = "run the command again to resume";
+const OTHERS = "find out what else changes this node in the cloud, then run the command again";
 
 const table: FaultTable = [
   {
@@ -55,7 +55,7 @@ const table: FaultTable = [
   {
     kind: "gone",
     status: /^404$/,
-    hint: "see whether it was deleted or made anew; a Shared VPC's subnetwork also needs compute.subnetworks.get in the host project",
+    hint: "see whether it was deleted or recreated; a Shared VPC's subnetwork also needs compute.subnetworks.get in the host project",
   },
   {
     kind: "refused",

@@ -91,7 +91,7 @@ export class Metadata {
         "give the node a service account with the role of packaging/gke-role.yaml, or set GOOGLE_APPLICATION_CREDENTIALS",
       );
     const { data } = tokenSchema.safeParse(jsonOf(text));
-    if (data === undefined) throw this.#server.unavailable("gave a token that is none");
+    if (data === undefined) throw this.#server.unavailable("returned an invalid token");
     return { value: data.access_token, expires: this.#timing.now() + data.expires_in * 1_000 };
   }
 

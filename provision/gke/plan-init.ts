@@ -34,7 +34,7 @@ export function planInit(goal: Goal, observed: GkeObserved): CloudPlan<GkeWork> 
     throw failure(
       "cloud-conflict",
       `no secondary range of ${placeOf(observed.subnetworkReference)} has ${formatPrefix(goal.subnet)}, which ${goal.inherits.node} had`,
-      "take a machine in the same subnetwork as the one before",
+      "use a machine in the old node's subnetwork",
     );
   if (range.work !== undefined || alias.work !== undefined) checkScopes(observed);
   return {
@@ -68,8 +68,8 @@ export function checkInstance(
   if (instance.id === identity.instance) return;
   throw failure(
     "cloud-conflict",
-    `instance ${instance.name} has the ID ${instance.id} in the API, and this machine is ${identity.instance}: the node was made anew under its name`,
-    "run the command on the instance that lives now",
+    `instance ${instance.name} has the ID ${instance.id} in the API, and this machine is ${identity.instance}: the node was recreated with the same name`,
+    "run the command on the current instance",
   );
 }
 
@@ -91,7 +91,7 @@ function aliasStep(goal: Goal, observed: GkeObserved): GkeStep {
     throw failure(
       "cloud-conflict",
       `${cidr} overlaps ${found.ipCidrRange}, which ${nic.name} of ${instance.name} already has from ${origin}`,
-      "GKE gives that range to pods, or somebody added it by hand: choose another --subnet; for a hand-made node use cocoon-net adopt",
+      "GKE gives that range to pods, or it was added by hand: choose another --subnet; for a hand-made node use cocoon-net adopt",
     );
   }
   if (there.some((alias) => isSingle(alias) !== movable))
@@ -202,7 +202,7 @@ function agentStep({ agent, provisioning }: GkeObserved): GkeStep {
   if (agent.units.length === 0)
     return {
       ...step,
-      detail: "there is no guest agent on this machine, hence no local route of its",
+      detail: "there is no guest agent on this machine",
     };
   // The file may have been written and the agent not yet restarted.
   const cutOff = entryOf(provisioning, GUEST_AGENT)?.state === "intended";
@@ -215,7 +215,7 @@ function agentStep({ agent, provisioning }: GkeObserved): GkeStep {
     ...step,
     action: "write",
     work: { kind: GUEST_AGENT },
-    detail: `[IpForwarding] ip_aliases = false, the rest as it is; then restart ${agent.units.join(" and ")}, whose local route would swallow the guests' packets`,
+    detail: `[IpForwarding] ip_aliases = false, other keys unchanged; then restart ${agent.units.join(" and ")}, whose local route would swallow the guests' packets`,
   };
 }
 

@@ -78,7 +78,7 @@ const isRecorded = (
 function whyItStays(cidr: string, { pool, provisioning }: GkeObserved, isTakable: boolean): string {
   if (pool?.subnet !== cidr) return "not ours";
   if (isTakable)
-    return "no journal says that init made it; --include-untagged takes it, as what the Go version made";
+    return "init has no record of creating it; if the Go version did, --include-untagged removes it";
   if (provisioning === undefined) return "pool.json does not name it with its range and this node";
   if (provisioning.state === "adopted")
     return "the node was adopted, and its alias was there before";
@@ -99,7 +99,7 @@ function agentStep(observed: GkeObserved): GkeStep {
   const isCutOff = entryOf(provisioning, RESTORE_AGENT)?.state === "intended";
   if (!agent.routesOff && !isCutOff) return step("ip_aliases is no longer off");
   return {
-    ...step("ip_aliases as it was before init, the rest as it is; then restart the guest agent"),
+    ...step("ip_aliases as it was before init, other keys unchanged; then restart the guest agent"),
     action: "write",
     work: { kind: RESTORE_AGENT, noted },
   };

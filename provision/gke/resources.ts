@@ -102,7 +102,7 @@ export function parseAnswer<Schema extends z.ZodMiniType>(
   const parsed = schema.safeParse(json);
   if (parsed.success) return parsed.data;
   const where = parsed.error.issues[0]?.path.join(".") ?? "";
-  throw noAnswer(call, `the answer has not the form of the API (${where})`);
+  throw noAnswer(call, `the API's answer is malformed (${where})`);
 }
 
 /** A subnetwork's place: in a Shared VPC, another project than the node's. */

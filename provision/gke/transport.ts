@@ -123,11 +123,7 @@ export class Transport {
 
   #refusal(call: string, status: number, json: unknown, retryAfter: string | null): CallFault {
     const { data } = errorSchema.safeParse(json);
-    const {
-      message = "an answer that is not the API's",
-      errors = [],
-      details = [],
-    } = data?.error ?? {};
+    const { message = "a malformed answer", errors = [], details = [] } = data?.error ?? {};
     const reason = [...errors, ...details].flatMap((one) => one.reason ?? []).join(" ");
     const refusal = { call, status, reason: inOneLine(reason), message: inOneLine(message) };
     const fault = gkeFault({ ...refusal, after: retryAfterOf(retryAfter) });

@@ -128,7 +128,7 @@ function resultOf<Result>(action: Action<Result>, answer: Answer, about: About):
       ...about,
       status,
       reason: "",
-      message: "the answer is not one of this API",
+      message: "the API's answer is malformed",
       after,
     });
   const { ResponseMetadata: metadata, Result: result = {} } = data;

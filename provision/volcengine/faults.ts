@@ -4,7 +4,8 @@ import { CallFault, type FaultTable, type Refusal } from "#provision/fault.ts";
 
 const REACH =
   "check that this node reaches the API's endpoint, then run the command again; it finds out what was applied";
-const RATE = "other callers use up the account's rate; run the command again when they are done";
+const RATE =
+  "other callers have exhausted the account's rate limit; run the command again when they are done";
 
 const table: FaultTable = [
   {
@@ -15,7 +16,7 @@ const table: FaultTable = [
   {
     kind: "busy",
     words: /^Invalid\w*\.InvalidStatus /,
-    hint: "something else changes it at this moment; run the command again",
+    hint: "another operation is changing it; run the command again",
   },
   {
     kind: "gone",
@@ -45,7 +46,7 @@ const table: FaultTable = [
   {
     kind: "limit",
     words: /^QuotaExceeded\.Eni /,
-    hint: "delete interfaces that nobody uses, or ask for a higher quota of interfaces in this region",
+    hint: "delete unused interfaces, or ask for a higher quota of interfaces in this region",
   },
   {
     kind: "limit",
@@ -102,7 +103,7 @@ const table: FaultTable = [
     hint: REACH,
   },
   { kind: "uncertain", status: /^5/, hint: REACH },
-  { kind: "refused", hint: "see docs/volcengine.md for what this cloud wants" },
+  { kind: "refused", hint: "see docs/volcengine.md for the requirements" },
 ];
 
 export const volcengineFault = (refusal: Refusal): CallFault => new CallFault(table, refusal);

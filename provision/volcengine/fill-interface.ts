@@ -29,7 +29,7 @@ export async function fillInterface(
     throw failure(
       "cloud-conflict",
       `interface ${eniID} is ${found === undefined ? "gone" : `attached to ${found.instance || "no machine"}`}`,
-      "run cocoon-net init again: it makes what is missing",
+      "run cocoon-net init again: it creates what is missing",
     );
   }
 

@@ -70,7 +70,7 @@ export function refuseUnfit(observed: VolcengineObserved, unplaced: readonly Obs
   throw failure(
     "cloud-limit",
     `instance type ${instanceType} ${reason}`,
-    "detach what is not needed here, or take a machine of the same type as the one before",
+    "detach what is not needed here, or use a machine of the old node's type",
   );
 }
 

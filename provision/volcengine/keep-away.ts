@@ -40,7 +40,7 @@ export async function removeFile(
 /** A manager that does not run reads its files when it starts. */
 async function reload(host: Host, { name }: NetworkManager, run: Run): Promise<void> {
   const reason = await host.reload(name, run.signal);
-  if (reason !== undefined) run.progress(`${name} did not read its files again: ${reason}`);
+  if (reason !== undefined) run.progress(`${name} did not reload its configuration: ${reason}`);
 }
 
 /** Links come in any order and with any name: only the MAC tells which is which. */
@@ -57,7 +57,7 @@ export async function makeLinkReady(
     return {
       kind: "short",
       reason: `no link with MAC ${mac} has appeared within ${LINK.budget / 1_000} s of attaching`,
-      hint: "see whether this instance type takes interfaces while it runs; reboot it and run init again",
+      hint: "check that this instance type can hot-plug interfaces; reboot it and run init again",
     };
   await host.prepare(link, run.signal);
   return { kind: "done", notes: { nic: link.name, mac } };

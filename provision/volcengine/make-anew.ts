@@ -52,7 +52,7 @@ export const vanished = (kind: string, id: string): Error =>
   failure(
     "cloud-conflict",
     `${kind} ${id} disappeared after it was made`,
-    `see who else deletes ${kind}s in this account, then run the command again`,
+    `find out what else deletes ${kind}s in this account, then run the command again`,
   );
 
 /** `undefined`: it cannot be seen although answers are no longer stale. */
@@ -96,7 +96,7 @@ async function request<Observed>(
         await run.renewToken();
       }
       if (isFault(thrown, "busy", "token-reused") || isSubnetGone(thrown)) {
-        run.progress("waiting for the VPC, which is changed by something else");
+        run.progress("waiting for another operation on the VPC");
         if (await turns.pause()) continue;
       }
       if (!doubt) await run.refused();

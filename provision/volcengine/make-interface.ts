@@ -149,5 +149,5 @@ export async function assign(
 function notedID(run: Run, step: string, note: "eniID" | "subnetID"): string {
   const id = run.result(step)?.[note];
   if (typeof id === "string") return id;
-  throw failure("internal", `the journal lacks what ${step} has made`, "run the command again");
+  throw failure("internal", `the journal has no result of ${step}`, "run the command again");
 }

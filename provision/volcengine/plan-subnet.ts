@@ -56,7 +56,7 @@ function planCreation(goal: Goal, observed: VolcengineObserved, cidr: string): V
   if (inherits !== undefined && inherits.instance !== "")
     throw conflict(
       `${vpc.id}, where this instance is, has no subnet ${cidr}: that of ${inherits.node} is in another VPC, or gone`,
-      "take over from a machine in the same VPC; a new subnet comes by cocoon-net init",
+      "take over from a machine in the same VPC; for a new subnet, run cocoon-net init",
     );
   if (goal.subnet.length > LONGEST_PREFIX)
     throw conflict(
@@ -72,7 +72,7 @@ function planCreation(goal: Goal, observed: VolcengineObserved, cidr: string): V
   if (other !== undefined)
     throw conflict(
       `${cidr} overlaps with subnet ${other.id} ${formatPrefix(other.block)}${ownerOf(other)}`,
-      "give a --subnet that no other subnet of the VPC touches",
+      "give a --subnet that overlaps no other subnet of the VPC",
     );
   const { nodeName, instance } = observed;
   const name = subnetName(nodeName);

@@ -55,7 +55,7 @@ function whyItStays(
   includeUntagged: boolean,
 ): string | undefined {
   if (observed.provisioning?.state === "adopted")
-    return "this node was adopted: its interfaces are somebody else's";
+    return "this node was adopted: cocoon-net did not create its interfaces";
   if (isOurs(one, observed)) {
     if (one.instance !== "" && one.instance !== observed.instance)
       return `it is attached to ${one.instance}: run teardown there, or detach it by hand`;
@@ -147,7 +147,7 @@ function whySubnetStays(
   const isMade = entryOf(provisioning, stepId("create-subnet"))?.notes["subnetID"] === subnet.id;
   const maker = subnet.tags.get(INSTANCE_TAG);
   if (provisioning?.state === "adopted")
-    return "this node was adopted: its subnet is somebody else's";
+    return "this node was adopted: cocoon-net did not create its subnet";
   if (!isMade && !isTagged(subnet.tags, nodeName)) return "cocoon-net did not make it";
   const isTaken = isOfPool(subnet, observed) && isUsed(provisioning);
   // Two machines may have one name: the other one's subnet may be empty only because its init has just begun.

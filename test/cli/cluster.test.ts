@@ -129,8 +129,8 @@ n3    Replaced  10.1.103.0/24  -          -    -        -        1      -
 n3    Ready     10.1.104.0/24  0 of 253   -    -        now      2      -
 n10   Ready     10.1.110.0/24  17 of 253  2 s  1.2.3    now      1      -
 `);
-    expect(err).toBe(`warning: /cocoon-net/nodes/n4 makes no sense and is left out: it is no JSON
-warning: /cocoon-net/cidrs/nowhere makes no sense and is left out: it is no block's name
+    expect(err).toBe(`warning: /cocoon-net/nodes/n4 is invalid and was skipped: it is no JSON
+warning: /cocoon-net/cidrs/nowhere is invalid and was skipped: it is no block's name
 `);
   });
 

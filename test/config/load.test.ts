@@ -155,7 +155,7 @@ describe("errors name their source", () => {
     [
       "flag",
       { flags: { subnet: "10.0.0.7/24" } },
-      'flag --subnet: "10.0.0.7/24" has bits set behind its prefix length',
+      'flag --subnet: "10.0.0.7/24" has host bits set',
     ],
     [
       "variable",

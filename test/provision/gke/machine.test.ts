@@ -43,7 +43,7 @@ describe("8. the VM was made anew under its name", () => {
     });
     await expect(node.init()).rejects.toMatchObject({
       code: "cloud-conflict",
-      message: expect.stringContaining("made anew"),
+      message: expect.stringContaining("recreated"),
     });
     expect(patches(node)).toEqual([]);
   });

@@ -56,7 +56,7 @@ describe("init's plan", () => {
       "another VM of that name",
       { observed: { identity: { instance: "2", name: "node-1" } } },
       "cloud-conflict",
-      /made anew/,
+      /recreated/,
     ],
     [
       "no link with the MAC",

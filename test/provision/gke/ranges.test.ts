@@ -48,7 +48,7 @@ describe("5. the range belongs to another instance", () => {
     node.fake.change({ kind: "remove-foreign-alias", instance: other, alias: ours });
     await node.init();
     expect(node.aliases()).toEqual([podRange, SUBNET]);
-    expect(node.told).toContainEqual(expect.stringContaining("up to a minute"));
+    expect(node.told).toContainEqual(expect.stringContaining("can take a minute"));
   });
 });
 

@@ -54,7 +54,7 @@ describe("answers of another form are refused", () => {
     expect(() => parseAnswer("instances.get", answers.instance, json)).toThrow(
       expect.objectContaining({
         kind: "uncertain",
-        message: expect.stringMatching(/^instances\.get: .*form of the API/),
+        message: expect.stringMatching(/^instances\.get: .*answer is malformed/),
       }),
     );
   });

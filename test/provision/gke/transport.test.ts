@@ -175,7 +175,7 @@ describe("what a refusal becomes", () => {
       "another form",
       json({ id: 7, name: "node-1" }),
       "cloud-unavailable",
-      /form of the API \(id\)/,
+      /answer is malformed \(id\)/,
     ],
     [
       "no interface",
