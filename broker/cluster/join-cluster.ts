@@ -240,8 +240,8 @@ async function ownInstance(platform: string): Promise<string | undefined> {
   return await hands.identify(platform, AbortSignal.timeout(METADATA_LIMIT)).catch(() => undefined);
 }
 
-/** For the start of the cloud worker and its one request. */
-const METADATA_LIMIT = 5 * SECOND;
+/** Mostly for the start of the cloud worker on a busy machine. The worker gives up on a silent metadata server within seconds. */
+const METADATA_LIMIT = 45 * SECOND;
 const STOPPED = "this node allocates no new addresses";
 const CONFLICT = "cluster-conflict";
 const SPACE = "store-space";

@@ -10,7 +10,7 @@ import {
   type WorkerQuestion,
   questionSchema,
 } from "#cluster/reclaim/cloud-hands.ts";
-import { withCloud } from "#provision/clouds.ts";
+import { requireIdentity, withCloud } from "#provision/clouds.ts";
 import type { RemoteAccess, RemoteMachine } from "#provision/remote-machine.ts";
 import type { Context } from "#cli/context.ts";
 
@@ -55,9 +55,9 @@ async function reply(
   const { platform = "" } = about.machine;
   if (ask === "identify" && isCloud(platform)) {
     const own = await withCloud(platform, { environment: cloudEnvironment() }, (cloud) =>
-      cloud.access.detect(signal),
+      requireIdentity(cloud, signal),
     );
-    return { id, instance: own?.instance };
+    return { id, instance: own.instance };
   }
   const access = await remote(platform);
   const machine = remoteMachine(about);

@@ -41,7 +41,7 @@ export interface FillingHands {
 }
 
 interface MetadataClient {
-  /** The instance ID of the machine that asks, from the metadata server of that cloud; undefined where none answers. */
+  /** The instance ID of the machine that asks, from the metadata server of that cloud. Throws where none answers. */
   identify(platform: string, signal: AbortSignal): Promise<string | undefined>;
 }
 
