@@ -39,7 +39,7 @@ it("a subnet that disappears as often as it is made ends init with who might do 
   await expect(node.init(small)).rejects.toMatchObject({
     code: "cloud-conflict",
     message: expect.stringMatching(/^subnet subnet-.* disappeared/),
-    hint: expect.stringContaining("who else deletes subnets"),
+    hint: expect.stringContaining("what else deletes subnets"),
   });
   expect(node.fake.log.counts()["CreateSubnet"]).toBe(2);
 });
