@@ -57,12 +57,9 @@ export async function readIdentity(path: string, cluster: string, node: string):
 }
 
 /**
- * Why this machine's epoch is over, if the cluster ever said so. A store that was put back to an earlier time does not know it any
+ * Keeps why this machine's epoch is over, if the cluster ever said so. A store that was put back to an earlier time does not know it any
  * more, and would take the machine in the place of the one that lives.
  */
-export const readEnd = async (path: string): Promise<string | undefined> =>
-  (await readMember(path))?.ended;
-
 export async function keepEnd(path: string, ended: string): Promise<void> {
   const before = await readMember(path);
   if (before !== undefined && before.ended === undefined) await write(path, { ...before, ended });

@@ -44,7 +44,8 @@ export async function* watchChanges(
       const behind = revision > next;
       // One that is due still is for others to end: we may not, or others had their turn first.
       const idle = now === undefined ? CLOSE_BEHIND : Math.min(now.due || IDLE, IDLE);
-      const wait = behind ? 1 : idle;
+      // A store that went back is reported at once.
+      const wait = revision === next ? idle : 1;
       const command = [
         "XREAD",
         "COUNT",
