@@ -71,9 +71,9 @@ export async function memberSite(address: string, config: object = CONFIG) {
         uuid,
         cloud,
       });
-      let alert: string | undefined;
+      const alerts: (string | undefined)[] = [];
       const conflict = (error: unknown) =>
-        void (alert = error === undefined ? undefined : inWords(error));
+        void alerts.push(error === undefined ? undefined : inWords(error));
       const more = { bootId, machine, conflict, further: () => further };
       const member = undo.use(
         startMember(memberFile, open, { node, block, selfFence, more, ...options.member }),
@@ -81,7 +81,8 @@ export async function memberSite(address: string, config: object = CONFIG) {
       return {
         ...member,
         closed: () => selfFence.closed(),
-        alert: () => alert,
+        alerts,
+        alert: () => alerts.at(-1),
         stop: () => member[Symbol.asyncDispose](),
       };
     },

@@ -157,7 +157,8 @@ describe.concurrent.each([
       const cloud = isConfirmed ? { instance: "7", ask: async () => "7" } : undefined;
       const node = await site.start("one", BLOCK, { bootId: "next", cloud });
       await expect.poll(() => node.troubles[0]).toContain("session is alive");
-      await expect.poll(() => node.closed() === undefined).toBe(isConfirmed);
+      await expect.poll(() => node.alerts).not.toEqual([]);
+      expect(node.closed() === undefined).toBe(isConfirmed);
       await session.close();
       expect(await node.member(1)).toMatchObject({ epoch: 1 });
       await expect.poll(() => node.closed()).toBeUndefined();
