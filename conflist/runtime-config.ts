@@ -14,6 +14,7 @@ const DEFAULT_CONF_FOLDER = "/etc/cni/net.d";
 interface Runtime {
   /** Glob patterns in reading order. The last file that names a folder wins. */
   readonly files: readonly string[];
+  /** Each with its table's name, because containerd's image verifier has a `bin_dir` too. */
   readonly pluginKeys: readonly string[];
   readonly confKeys: readonly string[];
   /** Where it looks for plugins by default, if that does not depend on the distribution. */
@@ -22,7 +23,7 @@ interface Runtime {
   readonly programs?: readonly string[];
 }
 
-const containerd = { pluginKeys: ["bin_dir", "bin_dirs"], confKeys: ["conf_dir"] };
+const containerd = { pluginKeys: ["cni.bin_dir", "cni.bin_dirs"], confKeys: ["cni.conf_dir"] };
 const embedded = (file: string): Runtime => ({
   ...containerd,
   files: [file],
@@ -40,8 +41,8 @@ const RUNTIMES: readonly Runtime[] = [
   },
   {
     files: ["/etc/crio/crio.conf", "/etc/crio/crio.conf.d/*"],
-    pluginKeys: ["plugin_dir", "plugin_dirs"],
-    confKeys: ["network_dir"],
+    pluginKeys: ["network.plugin_dir", "network.plugin_dirs"],
+    confKeys: ["network.network_dir"],
     programs: ["/usr/bin/crio", "/usr/local/bin/crio"],
   },
 ];
@@ -103,10 +104,10 @@ const unreadable = (path: string, reason: string): BrokerError =>
   });
 
 /** Searches every table, because containerd has moved its CNI table twice. */
-function pathsUnder(table: Table, keys: readonly string[]): readonly string[] {
+function pathsUnder(table: Table, keys: readonly string[], name = ""): readonly string[] {
   return Object.entries(table).flatMap(([key, value]) => {
-    if (keys.includes(key)) return textsOf(value).map((path) => resolve(path));
-    return isJsonObject(value) ? pathsUnder(value, keys) : [];
+    if (keys.includes(`${name}.${key}`)) return textsOf(value).map((path) => resolve(path));
+    return isJsonObject(value) ? pathsUnder(value, keys, key) : [];
   });
 }
 

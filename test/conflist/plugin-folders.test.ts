@@ -41,6 +41,13 @@ test.each<[string, Record<string, string>, readonly string[]]>([
     USUAL,
   ],
   [
+    "containerd 2's image verifier, which has a bin_dir too",
+    {
+      "etc/containerd/config.toml": `${DEBIAN}[plugins.'io.containerd.image-verifier.v1.bindir']\nbin_dir = '/opt/containerd/image-verifier/bin'`,
+    },
+    ["/usr/lib/cni"],
+  ],
+  [
     "a later file wins",
     {
       "etc/containerd/config.toml": DEBIAN,
