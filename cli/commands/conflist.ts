@@ -1,12 +1,18 @@
 // cocoon-net conflist: prints or writes both conflists, and notes the operator's consent to a new default network.
 
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { Command, Option } from "commander";
-import { type Conflist, containerNetwork, guestConflist } from "#conflist/conflist.ts";
+import {
+  type Conflist,
+  containerNetwork,
+  guestConflist,
+  guestNetwork,
+} from "#conflist/conflist.ts";
 import { withAdditions } from "#conflist/additions.ts";
 import { buildContainerNetwork } from "#conflist/container-network.ts";
 import { type DefaultChange, defaultChange, listNetworks } from "#conflist/default-network.ts";
-import { chooseGuestChecks } from "#conflist/guest-checks.ts";
+import { chooseGuestChecks, storeGuestChecks } from "#conflist/guest-checks.ts";
 import { containerConfFolder, pluginFolders } from "#conflist/plugin-folders.ts";
 import { conflistDiffers, readConflist, writeConflist } from "#conflist/write.ts";
 import type { Config } from "#config/load.ts";
@@ -77,9 +83,16 @@ export function conflistCommand(context: Context): Command {
     if (!write || dryRun) return;
     if (change.displaces && !config.makeDefault && pool?.makeDefault !== true)
       throw needsConsent(change);
+    if (pool !== undefined) await keepInheritedGuards(config);
     for (const conflist of planned)
       if (conflist.differs) await writeConflist(conflist.folder, conflist);
   });
+}
+
+/** Until the broker's first start, an earlier version's conflist is the only record of the guard settings. */
+async function keepInheritedGuards(config: Config): Promise<void> {
+  if (!existsSync(config.guardsPath) && existsSync(join(config.cniConfDir, guestNetwork.fileName)))
+    await storeGuestChecks(config.guardsPath, await chooseGuestChecks(config));
 }
 
 const needsConsent = ({ before, after }: DefaultChange): BrokerError =>

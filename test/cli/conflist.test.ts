@@ -1,8 +1,11 @@
 // cocoon-net conflist: prints what the broker writes, with what guests' ports are promised.
 
-import { symlink } from "node:fs/promises";
+import { symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { poolFile } from "#test/kit/serving-node.ts";
+import { loadConfig } from "#config/load.ts";
+import { chooseGuestChecks } from "#conflist/guest-checks.ts";
 import { COCOON_IPAM } from "#test/kit/broker-process.ts";
 import { linkStockPlugins } from "#test/kit/stock-plugins.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
@@ -24,4 +27,26 @@ test("nobody can agree for a node without a pool", async () => {
   await using folder = await temporaryFolder();
   const result = await runCommand(["conflist", "--make-default", "--state-dir", folder.path]);
   expect(result).toMatchObject({ code: 9, err: expect.stringContaining("no address pool") });
+});
+
+test.each([
+  [
+    { macspoofchk: true, portIsolation: true },
+    { guestIsolation: "strict", guestMacCheck: true },
+  ],
+  [{}, { guestIsolation: false, guestMacCheck: false }],
+])("--write before the first start keeps the Go version's guards %j", async (keys, guards) => {
+  await using folder = await temporaryFolder();
+  const { path } = folder;
+  await linkStockPlugins(path);
+  await symlink(COCOON_IPAM, join(path, "cocoon-ipam"));
+  await using state = await temporaryFolder();
+  await writeFile(join(state.path, "pool.json"), JSON.stringify(poolFile()));
+  const conflist = { name: "cocoon-dhcp", plugins: [{ type: "bridge", ...keys }] };
+  await writeFile(join(path, "30-cocoon-dhcp.conflist"), JSON.stringify(conflist));
+  const folders = ["--cni-bin-dir", path, "--cni-conf-dir", path, "--state-dir", state.path];
+  const result = await runCommand(["conflist", "--write", "--make-default", ...folders]);
+  expect(result.code, result.err).toBe(0);
+  const config = await loadConfig({ flags: { cniConfDir: path, stateDir: state.path } });
+  expect(await chooseGuestChecks(config)).toEqual({ ...guards, firstTakeover: true });
 });
