@@ -3,6 +3,7 @@
 import { createHash } from "node:crypto";
 import { lstat } from "node:fs/promises";
 import { BrokerError, hasCode, toBrokerError } from "#core/errors.ts";
+import { decodeText } from "./decode-text.ts";
 import { UnfitFile, readBytes } from "./read-bounded.ts";
 import { replaceFile } from "./replace-file.ts";
 
@@ -91,8 +92,14 @@ export async function readCopyFile(path: string): Promise<Buffer> {
   const bytes = await readBytes(path, MAX_BYTES).catch((thrown: unknown) => {
     throw fileFault(`cannot read ${path}`, thrown);
   });
-  if (bytes !== undefined) return bytes;
+  if (bytes !== undefined) return asWritten(bytes);
   throw fileFault(`cannot read ${path}`, new Error("there is no such file"));
+}
+
+/** `ssh -t` and PowerShell re-encode a copy on standard output. The checksum confirms the decoded text. */
+function asWritten(bytes: Buffer): Buffer {
+  const isUnchanged = bytes.toString("utf8", 0, 2) === '{"' && !bytes.subarray(-2).includes("\r");
+  return isUnchanged ? bytes : Buffer.from(decodeText(bytes));
 }
 
 function absent(thrown: unknown): undefined {

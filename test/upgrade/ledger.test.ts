@@ -3,6 +3,8 @@
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { savedForms } from "#test/kit/saved-forms.ts";
+import { readCopyFile } from "#state/copy-file.ts";
 import { leaseViews } from "#broker/api/views.ts";
 import { readCall } from "#broker/cni/call.ts";
 import { poolOf } from "#broker/setup/node-pool.ts";
@@ -123,4 +125,12 @@ test.each([
     message: expect.stringContaining("unknown format"),
   });
   expect(fs.readdirSync(at("ledger"))).toEqual([name]);
+});
+
+const BACKUP = fs.readFileSync(fixturePath("38001671/ledger.backup"), "utf8");
+
+test.each(savedForms(BACKUP))("a backup saved as %s keeps its content", async (_form, bytes) => {
+  const { at } = await state();
+  fs.writeFileSync(at("backup"), bytes);
+  expect((await readCopyFile(at("backup"))).toString()).toBe(BACKUP);
 });
