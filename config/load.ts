@@ -8,6 +8,7 @@ import * as z from "zod/mini";
 import { BrokerError } from "#core/errors.ts";
 import { parseSeconds, parseSwitch } from "#core/written-values.ts";
 import { readConfigFile, readSmallFile } from "./file.ts";
+import { unknownVariableWarnings } from "./unknown-variables.ts";
 import { type Setting, variableOf } from "./value-kinds.ts";
 import { type SettingName, type SettingValues, settings } from "./schema.ts";
 
@@ -104,6 +105,8 @@ export async function loadConfig(input: ConfigInput = {}): Promise<Config> {
   };
 }
 
+export const environmentWarnings = (): string => unknownVariableWarnings(env);
+
 /** What systemd tells a service of type notify; undefined outside systemd. */
 export function notifyEnvironment(
   environment: Readonly<Record<string, string | undefined>> = env,
@@ -139,6 +142,13 @@ export const searchPath = (): readonly string[] =>
 export const colourUnwanted = (): boolean =>
   (env["NO_COLOR"] ?? "") !== "" || env["TERM"] === "dumb";
 
+/** For every other setting, an empty variable or key is unset. */
+const DISABLED_WHEN_EMPTY: readonly Setting[] = [
+  settings.metricsAddr,
+  settings.controlSocket,
+  settings.cocoonSocket,
+];
+
 interface Given {
   readonly source: Source;
   /** The source in words, for messages. */
@@ -163,8 +173,7 @@ function firstGiven(
   }
   const variable = variableOf(setting);
   const text = environment[variable];
-  // An empty variable or key is unset, except that an empty metrics address turns the listener off.
-  const empty = setting === settings.metricsAddr ? "" : undefined;
+  const empty = DISABLED_WHEN_EMPTY.includes(setting) ? "" : undefined;
   if ((text === "" ? empty : text) !== undefined)
     return { source: "variable", place: `variable ${variable}`, value: text };
   const value = file.has(setting.key) ? (file.get(setting.key) ?? empty) : undefined;
@@ -208,7 +217,7 @@ function valueFromText(setting: Setting, value: unknown): unknown {
   switch (setting.kind) {
     case "switch":
       return typeof value === "string" || typeof value === "number"
-        ? (parseSwitch(String(value)) ?? value)
+        ? (parseSwitch(String(value)) ?? String(value).toLowerCase())
         : value;
     case "number":
       if (typeof value !== "string") return value;

@@ -104,6 +104,7 @@ describe("spellings", () => {
       { file: "skip-iptables: 1\ndurability: Relaxed" },
       { skipIptables: true, durability: "relaxed" },
     ],
+    [{ flags: { guestIsolation: "Strict" } }, { guestIsolation: "strict" }],
     [{ flags: { caFile: "ca.pem" } }, { caFile: join(process.cwd(), "ca.pem") }],
   ])("%j is accepted", async (input, expected) => {
     expect(await load(input)).toMatchObject(expected);
