@@ -15,10 +15,13 @@ export async function readIpsFile(path: string): Promise<readonly Ip[]> {
     throw refuse(`cannot read --ips-file ${path}: ${reasonOf(thrown)}`, HINT);
   });
   if (text === undefined) throw refuse(`--ips-file ${path} does not exist`, HINT);
-  const ips = text.split("\n").flatMap((line, index) => {
+  const lines = text.split("\n").map((line) => line.replace(/#.*/, ""));
+  // Headings end at the first line that resembles an address.
+  const first = lines.findIndex((line) => /\d[.,]\d|::/.test(line));
+  const ips = lines.flatMap((line, index) => {
     // Exports from jq and spreadsheets add quotes and separators.
-    const words = line.replace(/#.*/, "").match(/[^\s"',;[\]]+/g) ?? [];
-    const isHeading = index === 0 && !/\d\.\d|:\w/.test(line);
+    const words = line.match(/[^\s"',;[\]]+/g) ?? [];
+    const isHeading = first < 0 || index < first;
     return isHeading ? [] : words.map((word) => addressOf(word, `${path}, line ${index + 1}`));
   });
   if (ips.length === 0) throw refuse(`--ips-file ${path} lists no address`, HINT);

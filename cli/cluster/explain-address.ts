@@ -21,7 +21,8 @@ export async function explainInCluster(
     throw new BrokerError("invalid-request", `${JSON.stringify(text)} is not an IP address`, {
       hint: "give one address, for example 10.88.100.7",
     });
-  const central = await context.store(await context.config(command));
+  // `why` has reported unknown keys already.
+  const central = await context.store(await context.config(command, () => undefined));
   await using _store = central.store;
   const { nonsense, ...found } = await context.terminal.progress("asking the store", () =>
     findAddress(central, ip),

@@ -3,7 +3,7 @@
 import type { Command } from "commander";
 import type { ClusterEvent } from "#cluster/cluster-events.ts";
 import { watchCluster } from "#cluster/watch-cluster.ts";
-import type { Context } from "#cli/context.ts";
+import { type Context, lenientConfig } from "#cli/context.ts";
 import { isForPrograms } from "#cli/output.ts";
 import { oneLine } from "#cli/text-table.ts";
 import { rfc3339 } from "#cli/time-text.ts";
@@ -14,7 +14,7 @@ export async function followCluster(
   signal: AbortSignal,
 ): Promise<void> {
   const { terminal, now } = context;
-  const central = await context.store(await context.config(command));
+  const central = await context.store(await lenientConfig(context, command));
   await using _store = central.store;
   const events = await terminal.progress("reading the nodes", () => watchCluster(central, signal));
   terminal.err("cluster events from now on:\n");

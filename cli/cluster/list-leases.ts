@@ -7,7 +7,7 @@ import {
   readAddressPage,
   readAddressesOf,
 } from "#cluster/read-addresses.ts";
-import type { Context } from "#cli/context.ts";
+import { type Context, lenientConfig } from "#cli/context.ts";
 import { tellNonsense } from "#cli/nonsense-text.ts";
 import { showAnswer } from "#cli/output.ts";
 import { formatTable } from "#cli/text-table.ts";
@@ -25,7 +25,7 @@ export async function listOfCluster(
   command: Command,
   { node, after, state }: ClusterOptions,
 ): Promise<void> {
-  const central = await context.store(await context.config(command));
+  const central = await context.store(await lenientConfig(context, command));
   await using _store = central.store;
   const page: AddressPage = await context.terminal.progress("reading the addresses", () =>
     node === undefined ? readAddressPage(central, after) : readAddressesOf(central, node),

@@ -22,11 +22,13 @@ export function keysIn(
   names: KeyNames,
   source: string,
 ): Credentials | undefined {
-  const [key, secret, token = ""] = names;
-  const [accessKeyId = "", secretKey = ""] = [values[key], values[secret]];
+  const [key, secret] = names;
+  const [accessKeyId = "", secretKey = "", sessionToken = ""] = names.map((name = "") =>
+    values[name]?.trim(),
+  );
   if (accessKeyId === "" && secretKey === "") return undefined;
   if (accessKeyId !== "" && secretKey !== "")
-    return { accessKeyId, secretKey, sessionToken: values[token] ?? "", source };
+    return { accessKeyId, secretKey, sessionToken, source };
   const [set, unset] = accessKeyId === "" ? [secret, key] : [key, secret];
   throw failure(
     "invalid-config",

@@ -16,7 +16,7 @@ test("two pictures of an untouched machine are equal; a new namespace shows", as
 });
 
 test("a process is known by its mark, though its parent is gone", async () => {
-  const mark = `COCOON_NET_MARK=${process.pid}`;
+  const mark = `COCOON_MARK=${process.pid}`;
   const [name = "", value = ""] = mark.split("=");
   await using parent = start(["sh", "-c", "setsid sleep 1000 & echo $!"], {
     env: { [name]: value },

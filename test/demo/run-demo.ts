@@ -7,7 +7,7 @@ import { type Output, attempt } from "#test/kit/process.ts";
 /** Those who wait in a demo say before what they miss. */
 const DEMO_LIMIT_MS = 840_000;
 /** The build is the caller's: it must not change under the tests that run beside this one. */
-const ENVIRONMENT = { DEMO_NO_BUILD: "1", COCOON_NET_DEMO_MARK: `demo-${process.pid}` };
+const ENVIRONMENT = { DEMO_NO_BUILD: "1", COCOON_DEMO_MARK: `demo-${process.pid}` };
 
 /** Those of other people's processes end while a demo runs; none may come. */
 const GROUPS = "control groups";
@@ -31,6 +31,6 @@ export async function expectCleanRun(
   expect(output.code, output.stdout + output.stderr).toBe(0);
   expect(after).toEqual(before);
   expect(groupsAfter.filter((group) => !groupsBefore.includes(group))).toEqual([]);
-  const mark = `COCOON_NET_DEMO_MARK=${ENVIRONMENT.COCOON_NET_DEMO_MARK}`;
+  const mark = `COCOON_DEMO_MARK=${ENVIRONMENT.COCOON_DEMO_MARK}`;
   expect(await descendants(mark)).toEqual([]);
 }

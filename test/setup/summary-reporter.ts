@@ -2,7 +2,7 @@
 import type { Reporter, TestCase, TestModule } from "vitest/node";
 
 /** Set by `make test` and .ci/run: there, a skipped test is a test that was not done. */
-const SKIPPED_FAILS = process.env["COCOON_NET_TEST_SKIPPED_FAILS"] === "1";
+const SKIPPED_FAILS = process.env["COCOON_TEST_SKIPPED_FAILS"] === "1";
 
 /** So much of an error's text is repeated at the end of the run. */
 const REASON_CHARACTERS = 400;

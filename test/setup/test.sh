@@ -4,7 +4,7 @@ set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
 cd "$root"
 PATH="$root/node_modules/.bin:$PATH:/usr/local/sbin:/usr/sbin:/sbin"
-export PATH COCOON_NET_TEST_SKIPPED_FAILS=1
+export PATH COCOON_TEST_SKIPPED_FAILS=1
 
 # One job: a vitest project, or one folder of a lane. Its output appears as a whole when it ends.
 if [ "${1:-}" = --job ]; then
