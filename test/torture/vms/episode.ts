@@ -67,10 +67,10 @@ export async function runVmEpisode(
   const nextStamp = () => stamp(++serial, host.bootId);
 
   /** The broker receives the kernel's notifications and Cocoon's list. */
-  async function settle(time = 100) {
+  async function settle() {
     for (let round = 0; round < 2; round++) {
       await nextTurn();
-      tick(time);
+      tick(100);
     }
     await nextTurn();
     await broker.readCocoon();
@@ -217,8 +217,6 @@ export async function runVmEpisode(
   }
 
   async function restart(reboot: boolean) {
-    // The first MAC of a VM that got no address reaches the kernel only with the periodic upkeep.
-    await settle(10 * SECOND);
     await broker.stop();
     host.disk = reboot ? host.disk.cutPower() : host.disk.killProcess();
     if (reboot) {
