@@ -1,4 +1,4 @@
-// The composition root: the only file that joins adapters to ports. Its steps are the order in which the broker starts.
+// The composition root joins adapters to ports. Its steps are the order in which the broker starts.
 
 import type { Lease } from "#core/ledger/lease.ts";
 import type { Config } from "#config/load.ts";
@@ -6,15 +6,9 @@ import { webListenerOf } from "#config/web-settings.ts";
 import { readBounded } from "#state/read-bounded.ts";
 import { chooseGuestChecks } from "#conflist/guest-checks.ts";
 import { openHistory } from "#broker/history/history.ts";
-import { createUseKeeper } from "#broker/leasing/addresses-in-use.ts";
-import { endAll } from "#broker/leasing/end-leases.ts";
 import { recoverLeases } from "#broker/leasing/recovery.ts";
 import { createClockWatch } from "#broker/leasing/clock-watch.ts";
 import { createSteadyClock } from "#broker/leasing/steady-clock.ts";
-import { blockAdder } from "#broker/cluster/add-block.ts";
-import { joinCluster } from "#broker/cluster/join-cluster.ts";
-import { nodeGrower } from "#broker/cluster/node-grower.ts";
-import { nodeReclaimer } from "#broker/cluster/node-reclaimer.ts";
 import { createSweeper } from "#broker/leasing/sweeper.ts";
 import { readBootId } from "#broker/linux/boot.ts";
 import { sendDatagram } from "#service/datagram.ts";
@@ -34,11 +28,6 @@ import { systemClock } from "#service/system-clock.ts";
 import { openUplinkRoutes } from "#broker/linux/uplink-routes.ts";
 import { processMemoryKeeper } from "#broker/process/gc.ts";
 import { openNotifier } from "#service/systemd.ts";
-import { createFsck } from "#broker/reconcile/fsck.ts";
-import { createReconciler } from "#broker/reconcile/reconciler.ts";
-import { createRouteKeeper } from "#broker/reconcile/route-keeper.ts";
-import { tellResync } from "#broker/reconcile/route-resync.ts";
-import { findStrangers, keepStrangersBack } from "#broker/reconcile/strangers.ts";
 import { usageOf } from "#broker/reconcile/usage.ts";
 import { type ServedPool, createAddressKeeper } from "#broker/setup/address-keeper.ts";
 import { createBridgeMtu } from "#broker/setup/bridge-mtu.ts";
@@ -56,7 +45,8 @@ import { type ServicesOptions, createServices } from "./services.ts";
 import { openAdapters } from "./adapters.ts";
 import { openDhcp, openGuards, storeGuards } from "./open-dhcp.ts";
 import { serve } from "./serving.ts";
-import { after } from "./task.ts";
+import { wireCluster } from "#broker/wiring/cluster.ts";
+import { wireRepair } from "#broker/wiring/repair.ts";
 
 /** Changes that concern the secondary NICs' routing. */
 const UPLINKS = ["link", "route", "rule"] as const;
@@ -137,8 +127,9 @@ async function open(
   const common = { ...adapters, signal, clock, bootId, pool, health, telemetry };
   const services = createServices({ ...common, readText: readBounded, decorate });
   const served = createServed({ config, recorded, log: telemetry.log, health });
-  const history = opened.use(openHistory({ ...common, ...services, config }));
-  return { ...common, history, config, since, notifier, recorded, served, services };
+  const { ledger, onCommit } = services;
+  const history = opened.use(openHistory({ config, clock, pool, ledger, onCommit, telemetry }));
+  return { ...common, adapters, history, config, since, notifier, recorded, served, services };
 }
 type Host = Awaited<ReturnType<typeof open>>;
 
@@ -156,34 +147,30 @@ async function recover(host: Host): Promise<void> {
 
 /** The node as it must be before anybody is served, and the tasks that keep it so. */
 async function setUp(host: Host, opened: AsyncDisposableStack) {
-  const { config, services, telemetry } = host;
-  const vmServices = createVmServices({ ...host, namespaceId });
+  const { config, services, telemetry, adapters, served, pool, health, clock, signal } = host;
+  const { ledger, leasing, mirroring, trouble } = services;
+  const { log } = telemetry;
+  const vmServices = createVmServices({ config, services, pool, health, telemetry, namespaceId });
   host.notifier.status("setting up the node");
-  const node = await setUpNode(host, opened);
-  const dhcp = await openDhcp({ ...host, ...node }, opened);
-  const leased = { ...host, ...services, moment: () => services.leasing.moment() };
-  await findStrangers(leased);
-  const routeKeeper = createRouteKeeper({
-    ...leased,
-    keepBack: () => keepStrangersBack(leased),
-    resynced: (outcome) => tellResync(outcome, telemetry.log),
-  });
-  const end = (leases: readonly Lease[]) =>
-    endAll(
-      services.leasing,
-      leases.map((lease) => ({ lease })),
-    );
-  const membership =
-    config.store === undefined
-      ? undefined
-      : await joinCluster({ ...host, ...node.onBridge, end }, config.store);
+  const { poolFile, mtu, keeper, security, uplinks, onBridge } = await setUpNode(host, opened);
+  const dhcp = await openDhcp(
+    { config, clock, telemetry, health, services, served, poolFile, mtu, security },
+    opened,
+  );
+  const repair = await wireRepair(
+    { adapters, services, served, pool, health, log, signal },
+    opened,
+  );
+  const { routeKeeper, reconciler, fsck } = repair;
+  const { recorded, bootId } = host;
+  const cluster = await wireCluster(
+    { config, recorded, served, pool, services, clock, bootId, health, telemetry, ...onBridge },
+    signal,
+  );
   services.onDisagreement(() => {
     routeKeeper.touch();
-    membership?.restart();
+    cluster.membership?.restart();
   });
-  const reconciler = createReconciler({ ...leased, follow: opened.use(watchFolders()).follow });
-  const grower = nodeGrower(host, membership);
-  const { poolFile, keeper, security, uplinks } = node;
   const onChange = ({ kinds, lost }: KernelChange) => {
     // A container's link goes with its namespace.
     if (lost || kinds.has("link") || kinds.has("veth")) reconciler.touch();
@@ -191,9 +178,14 @@ async function setUp(host: Host, opened: AsyncDisposableStack) {
     for (const task of [keeper, routeKeeper, dhcp.keeper]) task.touch();
     if (lost || UPLINKS.some((kind) => kinds.has(kind))) uplinks?.touch();
   };
-  const trouble = (error: Error) => services.trouble({ kind: "kernel-watch" }, error);
+  const onError = (error: Error) => trouble({ kind: "kernel-watch" }, error);
+  const findings = { ledger, evidence: host.evidence, moment: () => leasing.moment(), trouble };
   const addresses = createAddressKeeper({
-    ...leased,
+    config,
+    served,
+    pool,
+    health,
+    trouble,
     leases: () => services.ledger.leases(),
     async setUp() {
       await keeper.apply();
@@ -205,27 +197,25 @@ async function setUp(host: Host, opened: AsyncDisposableStack) {
   });
   services.onCommit((changes) => addresses.note(changes));
   const conflists = createConflists({
-    ...leased,
-    mtu: node.mtu,
+    config,
+    health,
+    trouble,
+    mtu,
     follow: opened.use(watchFolders()).follow,
     wrote: (fileName) => telemetry.log.info({ fileName }, `wrote ${fileName}`),
   });
   return {
     poolFile,
     conflists,
-    addBlock: blockAdder(host, membership, grower),
+    addBlock: cluster.addBlock,
     portOf: security.portOf,
     dhcp: dhcp.server.counters,
     rogueServers: () => dhcp.rogues.servers(),
-    cluster: () => membership?.view(),
-    usageOf: (lease: Lease) => usageOf({ ...leased, ...node.onBridge }, lease),
-    watchKernel: () => openWatch({ ownPort: host.netlink.port, onChange, trouble }),
+    cluster: () => cluster.membership?.view(),
+    usageOf: (lease: Lease) => usageOf({ ...findings, ...onBridge }, lease),
+    watchKernel: () => openWatch({ ownPort: host.netlink.port, onChange, trouble: onError }),
     vmServices,
-    fsck: createFsck({
-      ...leased,
-      leaseFile: config.leaseFile,
-      poolFile: () => host.served.differences(),
-    }),
+    fsck,
     tasks: [
       services.commits,
       keeper,
@@ -235,22 +225,14 @@ async function setUp(host: Host, opened: AsyncDisposableStack) {
       dhcp.keeper,
       dhcp.lost,
       createSweeper(services.leasing),
-      createClockWatch({ ...host, ...services, log: telemetry.log }),
-      after(routeKeeper.tried, reconciler),
-      after(routeKeeper.tried, services.mirroring),
-      after(routeKeeper.tried, createUseKeeper({ ...leased, log: telemetry.log, routeKeeper })),
-      services.spooler,
+      createClockWatch({ clock, mirroring, log }),
+      ...repair.tasks,
       vmServices.cocoon,
-      routeKeeper,
       dhcp.server,
       conflists,
       processMemoryKeeper(trimHeap),
       ...(uplinks === undefined ? [] : [uplinks]),
-      ...(membership === undefined ? [] : [membership]),
-      ...(grower === undefined ? [] : [grower]),
-      ...(config.store === undefined || !config.reclaimer
-        ? []
-        : [nodeReclaimer({ ...host, node: host.recorded.nodeName }, config.store)]),
+      ...cluster.tasks,
     ],
   };
 }

@@ -1,6 +1,7 @@
 // The one schema of every setting: flag, variable, key, default, meaning and what counts as a value.
 
 import * as z from "zod/mini";
+import { PLATFORMS } from "#core/platforms.ts";
 import {
   type Setting,
   type SettingKind,
@@ -33,7 +34,7 @@ export const settings = {
   platform: setting(
     "text",
     "platform",
-    z.optional(z.enum(["gke", "volcengine", "local"], "is not one of gke, volcengine, local")),
+    z.optional(z.enum(PLATFORMS, `is not one of ${PLATFORMS.join(", ")}`)),
     {
       placeholder: "name",
       fallback: "from pool.json, else detected",

@@ -1,0 +1,44 @@
+// Wires the optional tasks of a node: cluster membership, pool growth and reclaim.
+
+import type { Config } from "#config/load.ts";
+import { endAll } from "#broker/leasing/end-leases.ts";
+import { blockAdder, type AddBlock } from "#broker/cluster/add-block.ts";
+import { joinCluster, type ClusterNode, type ClusterPart } from "#broker/cluster/join-cluster.ts";
+import { nodeGrower, type GrowingNode } from "#broker/cluster/node-grower.ts";
+import { nodeReclaimer } from "#broker/cluster/node-reclaimer.ts";
+import type { Services } from "#broker/services.ts";
+import type { Task } from "#broker/task.ts";
+
+type ClusterParts = Omit<ClusterNode, "end"> &
+  GrowingNode & {
+    readonly config: Pick<Config, "store" | "reclaimer">;
+    readonly services: Services;
+  };
+
+interface Cluster {
+  readonly membership: ClusterPart | undefined;
+  readonly addBlock: AddBlock;
+  readonly tasks: readonly Task[];
+}
+
+export async function wireCluster(parts: ClusterParts, signal: AbortSignal): Promise<Cluster> {
+  const { config, served, pool, services, clock, health, telemetry, recorded } = parts;
+  const { store } = config;
+  const end: ClusterNode["end"] = (leases) =>
+    endAll(
+      services.leasing,
+      leases.map((lease) => ({ lease })),
+    );
+  const membership = store === undefined ? undefined : await joinCluster({ ...parts, end }, store);
+  const growing = { config, served, pool, services, health, telemetry };
+  const grower = nodeGrower(growing, membership);
+  const reclaimer =
+    store !== undefined && config.reclaimer
+      ? nodeReclaimer({ node: recorded.nodeName, clock, telemetry }, store)
+      : undefined;
+  return {
+    membership,
+    addBlock: blockAdder({ ...growing, signal }, membership, grower),
+    tasks: [membership, grower, reclaimer].filter((task) => task !== undefined),
+  };
+}
