@@ -7,6 +7,7 @@ import { unchanged } from "#core/decide/effects.ts";
 import { type Applicant, reservationFor } from "#core/decide/reserve.ts";
 import { decideReleaseMac, isReusable } from "#core/decide/vm-leases.ts";
 import { type GuestLease, isOfGuest } from "#core/ledger/lease.ts";
+import { vmNameOf } from "#core/ledger/vm.ts";
 import { isAllocatable } from "#core/space/pool.ts";
 import type { Leasing } from "./writer.ts";
 
@@ -55,9 +56,9 @@ export class EarlyReuse {
       const reservation = reservationFor(ledger, applicant);
       const lease = reservation && ledger.lease(reservation.ip);
       if (lease === undefined || !isOfGuest(lease) || lease.mac === applicant.mac) return undefined;
-      return lease.mac === reservation?.lastUser && !this.ports.isPresent(lease.mac)
-        ? lease
-        : undefined;
+      const isSameVm =
+        lease.mac === reservation?.lastUser || vmNameOf(lease) === reservation?.holder.name;
+      return isSameVm && !this.ports.isPresent(lease.mac) ? lease : undefined;
     };
     return predecessor() === undefined ? undefined : this.#end(predecessor);
   }

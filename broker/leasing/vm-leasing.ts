@@ -1,6 +1,6 @@
 // Leasing for VMs on bridge ports: finds the VM behind a request, and frees an address for it when the pool is full.
 
-import type { Mac } from "#core/address/address.ts";
+import type { Ip, Mac } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
 import type { AttachRequest } from "#core/decide/attach.ts";
 import { type BindRequest, addressOfGuest } from "#core/decide/guest.ts";
@@ -22,6 +22,7 @@ import {
 import type { Reservation } from "#core/ledger/reservations.ts";
 import { type VmInterface, vmOfAttachment, vmOfTap } from "#core/ledger/vm.ts";
 import type { Closed } from "#core/ports.ts";
+import { isOfPool } from "#core/space/pool.ts";
 import { EarlyReuse, type PortKnowledge } from "./early-reuse.ts";
 import type { OfferAnswer, OfferRequest, createGuests } from "./guest-leases.ts";
 import type { Leasing } from "./writer.ts";
@@ -46,13 +47,16 @@ export interface PeerIdentity {
   readonly vm?: VmInterface | undefined;
 }
 
+/** Finds a VM in Cocoon's list: by the ID in its port's name, or by its MAC where the port names no VM. */
+export type VmKey = VmInterface | Mac;
+
 /** What the host and Cocoon know about VMs. */
 export interface VmDirectory {
   behind(peer: PortPeer): Promise<PeerIdentity>;
   /** Cocoon's record, from memory. */
-  find(vm: VmInterface): CocoonVm | undefined;
-  /** Resolves when Cocoon lists the VM, or after a short limit. */
-  waitFor(vm: VmInterface): Promise<void>;
+  find(key: VmKey): CocoonVm | undefined;
+  /** Resolves when Cocoon lists the VM, or after a short limit. A slow daemon is not waited for. */
+  waitFor(key: VmKey): Promise<void>;
 }
 
 export interface VmPorts extends PortKnowledge {
@@ -77,8 +81,8 @@ export interface VmLeasing extends Omit<Guests, "offer" | "bind"> {
   identifyAttachment(request: AttachRequest): Promise<AttachRequest> | undefined;
   canReuse(pool: Pool): boolean;
   reuseOne(pool: Pool): Promise<boolean>;
-  /** The VM interface that holds the lease, by its namespace or its present port. */
-  interfaceOf(lease: Lease): Promise<VmInterface | undefined>;
+  /** Identifies the VM that holds the lease. */
+  keyOf(lease: Lease): Promise<VmKey | undefined>;
   usePorts(ports: VmPorts): void;
   useDirectory(directory: VmDirectory): void;
 }
@@ -95,21 +99,23 @@ export function createVmLeasing({ leasing, pool, closed, guests }: VmLeasingOpti
   const reuse = new EarlyReuse(leasing);
   /** A repeated DISCOVER must not end a second lease. */
   const makingRoom = new Map<Mac, Promise<boolean>>();
+  /** The last VM that bound each address, because Cocoon may list a VM only after its port has gone. */
+  const boundBy = new Map<Ip, { readonly mac: Mac; readonly key: VmKey | undefined }>();
   let ports: VmPorts | undefined;
   let directory: VmDirectory | undefined;
 
   /** A VM waits for Cocoon only when its name could decide its address. */
-  async function lookUp(vm: VmInterface, hasAddress: boolean): Promise<CocoonVm | undefined> {
-    if (!hasAddress && vm.nic === 0 && [...ledger.reservations.all()].some(awaitsVm))
-      await directory?.waitFor(vm);
-    return directory?.find(vm);
+  function waitForName(key: VmKey | undefined, hasAddress: boolean): Promise<void> | undefined {
+    if (key === undefined || hasAddress || (typeof key !== "string" && key.nic > 0))
+      return undefined;
+    return [...ledger.reservations.all()].some(awaitsVm) ? directory?.waitFor(key) : undefined;
   }
 
   function awaitsVm({ ip, holder }: Reservation): boolean {
+    if (holder.kind !== "vm" || !isOfPool(pool, ip)) return false;
     const lease = ledger.lease(ip);
-    const isInUse =
-      lease?.state === "leased" && (!isOfGuest(lease) || reuse.ports.isPresent(lease.mac));
-    return holder.kind === "vm" && !isInUse;
+    if (lease === undefined || lease.state === "cooling") return true;
+    return isOfGuest(lease) && !reuse.ports.isPresent(lease.mac);
   }
 
   /** Undefined when the port says nothing about the MAC. Behind a veth, only the peer's MAC is the VM's own. */
@@ -120,15 +126,26 @@ export function createVmLeasing({ leasing, pool, closed, guests }: VmLeasingOpti
     return vm && Promise.resolve({ vm });
   }
 
-  const identify = ({
-    mac,
-    port,
-  }: Arrived<OfferRequest>): Promise<CocoonVm | undefined> | undefined =>
-    behind(mac, port)?.then(async ({ container, vm }) => {
-      if (container !== undefined && addressOfGuest(ledger, pool, mac) === undefined)
-        await leasing.submit("REQUEST", (state) => decideLearnMac(state, container, mac));
-      return vm && lookUp(vm, isKnown(mac) || ledger.offers.of(mac) !== undefined);
-    });
+  /** Calls `serve` with the sender's key, at once if there is nothing to wait for. */
+  function identify<Answer>(
+    request: Arrived<OfferRequest>,
+    serve: (key: VmKey | undefined) => Answer | Promise<Answer>,
+  ): Answer | Promise<Answer> {
+    const { mac, port } = request;
+    const proceed = (identity?: PeerIdentity): Answer | Promise<Answer> => {
+      const key = keyOfSender(request, identity);
+      const hasAddress = isKnown(mac) || ledger.offers.of(mac) !== undefined;
+      return waitForName(key, hasAddress)?.then(() => serve(key)) ?? serve(key);
+    };
+    return (
+      behind(mac, port)?.then(async (identity) => {
+        const { container } = identity;
+        if (container !== undefined && addressOfGuest(ledger, pool, mac) === undefined)
+          await leasing.submit("REQUEST", (state) => decideLearnMac(state, container, mac));
+        return proceed(identity);
+      }) ?? proceed()
+    );
+  }
 
   const isKnown = (mac: Mac): boolean =>
     addressOfGuest(ledger, pool, mac) !== undefined ||
@@ -156,12 +173,25 @@ export function createVmLeasing({ leasing, pool, closed, guests }: VmLeasingOpti
   return {
     ...guests,
     offer: (request) =>
-      identify(request)?.then((cocoon) => offer({ ...request, cocoon })) ?? offer(request),
-    bind: (request) =>
-      identify(request)?.then(
-        (cocoon) => guests.bind({ ...request, cocoon }),
-        (thrown: unknown) => ({ kind: "silent", reason: asError(thrown).message }) as const,
-      ) ?? guests.bind(request),
+      identify(request, (key) => offer({ ...request, cocoon: key && directory?.find(key) })),
+    async bind(request) {
+      try {
+        return await identify(request, async (key) => {
+          const { mac, mode } = request;
+          const cocoon = key && directory?.find(key);
+          // A client that remembers its lease starts without a DISCOVER.
+          if (mode === "init-reboot" && closed(mac) === undefined) {
+            const room = reuse.freeReserved({ owner: { kind: "guest", mac }, mac, cocoon });
+            if (room !== undefined) await room;
+          }
+          const outcome = await guests.bind({ ...request, cocoon });
+          if (outcome.kind === "bound") boundBy.set(outcome.ip, { mac, key });
+          return outcome;
+        });
+      } catch (thrown) {
+        return { kind: "silent", reason: asError(thrown).message };
+      }
+    },
     adopt: (answers, seconds) =>
       leasing.submit("REQUEST", (state, moment) =>
         decideAdopt(state, pool, answers, seconds, moment),
@@ -172,15 +202,23 @@ export function createVmLeasing({ leasing, pool, closed, guests }: VmLeasingOpti
     identifyAttachment(request) {
       const vm = vmOfAttachment(request.owner, request.attachment);
       if (vm === undefined) return undefined;
-      return lookUp(vm, request.requested.length > 0).then((cocoon) =>
-        cocoon === undefined ? request : { ...request, cocoon },
-      );
+      return Promise.resolve(waitForName(vm, request.requested.length > 0)).then(() => {
+        const cocoon = directory?.find(vm);
+        return cocoon === undefined ? request : { ...request, cocoon };
+      });
     },
     canReuse: (asked) => reuse.candidate(asked) !== undefined,
     reuseOne: (asked) => reuse.reuseOne(asked),
-    async interfaceOf(lease) {
+    async keyOf(lease) {
       if (isOfContainer(lease)) return vmOfAttachment(lease.owner, lease.attachment);
-      return isOfGuest(lease) ? (await behind(lease.mac, ports?.portOf(lease.mac)))?.vm : undefined;
+      if (!isOfGuest(lease)) return undefined;
+      const { ip, mac } = lease;
+      const port = ports?.portOf(mac);
+      const identity = await behind(mac, port);
+      const bound = boundBy.get(ip);
+      return (
+        identity?.vm ?? (bound?.mac === mac ? bound.key : keyOfSender({ mac, port }, identity))
+      );
     },
     usePorts(given) {
       ports = given;
@@ -188,4 +226,13 @@ export function createVmLeasing({ leasing, pool, closed, guests }: VmLeasingOpti
     },
     useDirectory: (given) => void (directory = given),
   };
+}
+
+/** A guest chooses its further MACs, and a pod any MAC, so these identify no VM. */
+function keyOfSender(
+  { mac, port, additional }: Arrived<OfferRequest>,
+  { vm, container }: PeerIdentity = {},
+): VmKey | undefined {
+  const isOwn = additional !== true && container === undefined && (port?.peer?.mac ?? mac) === mac;
+  return vm ?? (isOwn ? mac : undefined);
 }

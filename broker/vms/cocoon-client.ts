@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { type IncomingMessage, get } from "node:http";
 import * as z from "zod/mini";
 import { parseJson, readText } from "#api/answer-text.ts";
+import { type Mac, parseMac } from "#core/address/address.ts";
 import { SECOND } from "#core/time.ts";
 
 const ANSWER_LIMIT = 3 * SECOND;
@@ -11,14 +12,24 @@ const ANSWER_LIMIT = 3 * SECOND;
 const MAX_ANSWER_BYTES = 16 * 1_024 * 1_024;
 
 const text = z.string().check(z.regex(/^\P{C}{0,253}$/u));
+const vmName = z.catch(text, "");
+/** The daemon's short record has `name`. Cocoon's full record has `config.name` and the MACs. */
+const vmList = z.array(
+  z.object({
+    id: text,
+    name: vmName,
+    config: z.catch(z.object({ name: vmName }), { name: "" }),
+    network_configs: z.catch(z.array(z.catch(z.object({ mac: z.string() }), { mac: "" })), []),
+  }),
+);
 /** Go writes an empty list as null. A missing list is an error: it must not mean that every VM is gone. */
-const vmsAnswer = z.object({
-  vms: z.nullable(z.array(z.object({ id: text, name: z.catch(text, "") }))),
-});
+const vmsAnswer = z.union([z.object({ vms: z.nullable(vmList) }), vmList]);
 
 export interface ListedVm {
   readonly id: string;
   readonly name: string;
+  /** By interface number. */
+  readonly macs?: readonly (Mac | undefined)[];
 }
 
 export interface CocoonClient {
@@ -61,9 +72,14 @@ export function createCocoonClient(socketPath: string): CocoonClient {
       const { data } = z.safeParse(vmsAnswer, parseJson(body));
       if (status !== 200 || data === undefined)
         throw new Error(`its answer (status ${status}) is not a list of VMs`);
-      return (data.vms ?? []).map(({ id, name }) => ({ id, name: name || id }));
+      return (Array.isArray(data) ? data : (data.vms ?? [])).map((vm) => ({
+        id: vm.id,
+        name: vm.name || vm.config.name || vm.id,
+        macs: vm.network_configs.map(({ mac }) => parseMac(mac)),
+      }));
     },
-    isHealthy: async (signal) => (await read("/healthz", signal)).status === 200,
+    // 404: the daemon has no health check.
+    isHealthy: async (signal) => [200, 404].includes((await read("/healthz", signal)).status),
     async follow(changed, signal) {
       const response = await open("/v1/events", signal);
       if (response.statusCode !== 200) response.destroy();

@@ -1,12 +1,12 @@
 // Task: keeps a copy of Cocoon's list of VMs, names their leases, and releases the leases of deleted VMs.
 
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
-import type { VmDirectory, VmLeasing } from "#broker/leasing/vm-leasing.ts";
+import type { VmDirectory, VmKey, VmLeasing } from "#broker/leasing/vm-leasing.ts";
 import type { Leasing } from "#broker/leasing/writer.ts";
 import { pause, runTasks } from "#broker/task.ts";
+import type { Mac } from "#core/address/address.ts";
 import { decideNameVms, decideVmsDeleted } from "#core/decide/vm-leases.ts";
 import type { CocoonVm, Lease } from "#core/ledger/lease.ts";
-import type { VmInterface } from "#core/ledger/vm.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import type { CocoonClient, ListedVm } from "./cocoon-client.ts";
 
@@ -16,6 +16,8 @@ const PERIOD = 30 * SECOND;
 const RETRY = 5 * SECOND;
 /** How long a request waits for its VM to be listed. DHCP clients retransmit after 1 to 4 s. */
 const WAIT_LIMIT = 0.8 * SECOND;
+/** No request waits for a daemon that takes longer than this to answer. */
+const SLOW = 0.25 * SECOND;
 /** Between two readings at least. */
 const SETTLE = 25;
 /** How much of a VM's ID a tap's name holds. */
@@ -24,7 +26,7 @@ const SHORT_ID = 8;
 export interface CocoonWatchOptions {
   readonly client: CocoonClient;
   readonly leasing: Leasing;
-  readonly vms: Pick<VmLeasing, "interfaceOf" | "isPresent">;
+  readonly vms: Pick<VmLeasing, "keyOf" | "isPresent">;
   readonly trouble: (error: Error) => void;
   readonly recovered: () => void;
 }
@@ -35,7 +37,14 @@ export class CocoonWatch implements Omit<VmDirectory, "behind"> {
   readonly #keeper: Keeper;
   /** By the start of the ID. The last list stays in use while the daemon is away. */
   #listed = new Map<string, ListedVm[]>();
+  /** Undefined for a MAC that two interfaces have. */
+  readonly #byMac = new Map<Mac, CocoonVm | undefined>();
+  #omitsMacs = false;
   #isFailing = false;
+  /** When the reading in progress began. */
+  #readingSince: Millis | undefined;
+  /** `isPrompt`: the daemon was healthy and not slow. */
+  #lastReading = { begun: -Infinity, isPrompt: true };
 
   constructor(options: CocoonWatchOptions) {
     this.#options = options;
@@ -59,25 +68,38 @@ export class CocoonWatch implements Omit<VmDirectory, "behind"> {
       look: async (stop) => {
         if (!client.exists()) return;
         // The next reading of the list reports a daemon that has gone.
-        await client.follow(() => this.#keeper.touch(), stop).catch(() => this.#keeper.touch());
+        await client.follow(() => this.#keeper.touch(), stop).catch(() => undefined);
+        this.#keeper.touch();
       },
     });
     return runTasks([this.#keeper, events], signal);
   }
 
-  find({ id, nic }: VmInterface): CocoonVm | undefined {
+  find(key: VmKey): CocoonVm | undefined {
+    if (typeof key === "string") return this.#byMac.get(key);
+    const { id, nic } = key;
     const alike = this.#listed.get(id.slice(0, SHORT_ID)) ?? [];
     const vm =
       id.length === SHORT_ID && alike.length === 1 ? alike[0] : alike.find((one) => one.id === id);
-    return vm && { ...vm, nic };
+    return vm && { id: vm.id, name: vm.name, nic };
   }
 
-  async waitFor(vm: VmInterface): Promise<void> {
+  async waitFor(key: VmKey): Promise<void> {
+    const begun = performance.now();
+    // A port without Cocoon's name may belong to another VM manager, so its MAC waits for one reading at most.
+    const isSettled = (): boolean =>
+      this.find(key) !== undefined ||
+      (typeof key === "string" && (this.#omitsMacs || this.#lastReading.begun >= begun));
     const limit = AbortSignal.timeout(WAIT_LIMIT);
-    while (this.find(vm) === undefined && this.isAvailable && !limit.aborted) {
+    while (!isSettled() && this.isAvailable && !limit.aborted) {
       this.#keeper.touch();
+      if (!this.#lastReading.isPrompt || this.#isOverdue()) return;
       await pause(SETTLE, limit);
     }
+  }
+
+  #isOverdue(): boolean {
+    return this.#readingSince !== undefined && performance.now() - this.#readingSince > SLOW;
   }
 
   /** Reads the list and applies it to the ledger. Returns when to do so again. */
@@ -86,29 +108,48 @@ export class CocoonWatch implements Omit<VmDirectory, "behind"> {
       this.#isFailing = false;
       return PERIOD;
     }
-    await this.#read(signal);
+    const isHealthy = await this.#read(signal);
     await this.#nameLeases();
-    return (await this.#releaseDeleted(signal)) ? RETRY : PERIOD;
+    const hasMissing = isHealthy && (await this.#releaseDeleted(signal));
+    return hasMissing || !this.#lastReading.isPrompt ? RETRY : PERIOD;
   }
 
-  async #read(signal: AbortSignal): Promise<void> {
+  /** Reads the list. Returns whether the daemon is healthy afterwards. */
+  async #read(signal: AbortSignal): Promise<boolean> {
+    const { client } = this.#options;
+    const begun = performance.now();
+    this.#readingSince = begun;
     try {
-      this.#listed = Map.groupBy(await this.#options.client.vms(signal), ({ id }) =>
-        id.slice(0, SHORT_ID),
-      );
+      this.#index(await client.vms(signal));
+      const isHealthy = await client.isHealthy(signal);
+      this.#lastReading = { begun, isPrompt: isHealthy && !this.#isOverdue() };
       this.#isFailing = false;
+      return isHealthy;
     } catch (thrown) {
       this.#isFailing = true;
       throw thrown;
+    } finally {
+      this.#readingSince = undefined;
     }
+  }
+
+  #index(vms: readonly ListedVm[]): void {
+    this.#listed = Map.groupBy(vms, ({ id }) => id.slice(0, SHORT_ID));
+    this.#byMac.clear();
+    for (const { id, name, macs = [] } of vms)
+      for (const [nic, mac] of macs.entries())
+        if (mac !== undefined)
+          this.#byMac.set(mac, this.#byMac.has(mac) ? undefined : { id, name, nic });
+    if (vms.length > 0) this.#omitsMacs = this.#byMac.size === 0;
   }
 
   async #nameLeases(): Promise<void> {
     const { leasing, vms } = this.#options;
     const names = new Map<Lease, CocoonVm>();
     for (const lease of Array.from(leasing.ledger.leases())) {
-      const vm = (await vms.interfaceOf(lease)) ?? lease.cocoon;
-      const listed = vm && this.find(vm);
+      const key = await vms.keyOf(lease);
+      const known = lease.cocoon && this.find(lease.cocoon);
+      const listed = (key && this.find(key)) ?? known;
       if (
         listed !== undefined &&
         (listed.id !== lease.cocoon?.id || listed.name !== lease.cocoon.name)
@@ -123,14 +164,12 @@ export class CocoonWatch implements Omit<VmDirectory, "behind"> {
    * passed health checks. Returns whether any VM was missing.
    */
   async #releaseDeleted(signal: AbortSignal): Promise<boolean> {
-    const { client, leasing, vms } = this.#options;
+    const { leasing, vms } = this.#options;
     const isMissing = ({ cocoon }: Lease): boolean =>
       cocoon !== undefined && this.find(cocoon) === undefined;
     const missing = [...leasing.ledger.leases()].filter(isMissing);
     if (missing.length === 0) return false;
-    if (!(await client.isHealthy(signal))) return true;
-    await this.#read(signal);
-    if (!(await client.isHealthy(signal))) return true;
+    if (!(await this.#read(signal))) return true;
     const isGone = (lease: Lease): boolean =>
       isMissing(lease) && (lease.mac === undefined || !vms.isPresent(lease.mac));
     await leasing.submit("SWEEP", (ledger, moment) =>

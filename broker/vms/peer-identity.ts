@@ -5,6 +5,7 @@ import type { Pool } from "#core/address/range.ts";
 import { type Attachment, type ContainerLease, isOfContainer } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { type VmInterface, nicNumber, vmIdOfNamespace, vmOfAttachment } from "#core/ledger/vm.ts";
+import { sharedRun } from "#core/shared-run.ts";
 import { isOfPool } from "#core/space/pool.ts";
 
 type NamespaceId = Promise<number | undefined>;
@@ -26,9 +27,10 @@ export function createPeerIdentity(
   const namespaceId = (path: string): NamespaceId =>
     options.namespaceId(path).catch(() => undefined);
   const attachmentIds = new WeakMap<Attachment, NamespaceId>();
-  let namedIds = new Map<string, NamespaceId>();
+  /** The paths of Cocoon's namespaces, by number. */
+  const paths = new Map<number, string>();
   const containers = new WeakMap<PortPeer, Promise<ContainerLease | undefined>>();
-  const vms = new WeakMap<PortPeer, VmInterface>();
+  const vms = new WeakMap<PortPeer, VmInterface | undefined>();
 
   async function findContainer({
     namespace,
@@ -45,14 +47,25 @@ export function createPeerIdentity(
     return undefined;
   }
 
-  async function findVmId(namespace: number): Promise<string | undefined> {
-    const paths = (await namedNamespaces()).filter((path) => vmIdOfNamespace(path) !== undefined);
-    namedIds = new Map(paths.map((path) => [path, namedIds.get(path) ?? namespaceId(path)]));
-    const hints = await Promise.all(namedIds.values());
-    for (const path of [...paths.filter((_, place) => hints[place] === namespace), ...paths]) {
-      const id = namespaceId(path);
-      namedIds.set(path, id);
-      if ((await id) === namespace) return vmIdOfNamespace(path);
+  /** VMs that boot together share one listing. */
+  const scanner = (which: "new" | "all"): (() => Promise<void>) =>
+    sharedRun(async () => {
+      const listed = new Set(await namedNamespaces());
+      for (const [id, path] of paths) if (!listed.has(path)) paths.delete(id);
+      for (const path of which === "all" ? listed : listed.difference(new Set(paths.values()))) {
+        const id = vmIdOfNamespace(path) === undefined ? undefined : await namespaceId(path);
+        if (id !== undefined) paths.set(id, path);
+      }
+    });
+  const scans = [undefined, scanner("new"), scanner("all")];
+
+  async function findVm({ namespace, ifname = "" }: PortPeer): Promise<VmInterface | undefined> {
+    for (const scan of scans) {
+      await scan?.();
+      const path = paths.get(namespace) ?? "";
+      const id = vmIdOfNamespace(path);
+      if (id !== undefined && (await namespaceId(path)) === namespace)
+        return { id, nic: nicNumber(ifname) };
     }
     return undefined;
   }
@@ -63,8 +76,9 @@ export function createPeerIdentity(
     const lease = await finding;
     if (lease !== undefined)
       return { container: lease.owner, vm: vmOfAttachment(lease.owner, lease.attachment) };
-    const id = vms.has(peer) ? undefined : await findVmId(peer.namespace);
-    if (id !== undefined) vms.set(peer, { id, nic: nicNumber(peer.ifname ?? "") });
-    return { vm: vms.get(peer) };
+    const vm = vms.has(peer) ? vms.get(peer) : await findVm(peer);
+    // No namespace is listed until Cocoon's daemon starts, so a miss before that is not final.
+    if (paths.size > 0) vms.set(peer, vm);
+    return { vm };
   };
 }

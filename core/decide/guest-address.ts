@@ -2,7 +2,7 @@
 
 import { type Family, type Ip, type Mac, ipFamily } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
-import type { CocoonVm, Lease } from "#core/ledger/lease.ts";
+import type { CocoonVm, ContainerLease, Lease } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { isOfPool } from "#core/space/pool.ts";
 import { hasSpare } from "./capacity.ts";
@@ -14,7 +14,7 @@ export const containerOf = (
   pool: Pool,
   mac: Mac,
   family: Family,
-): Lease | undefined =>
+): ContainerLease | undefined =>
   ledger.containersOfMac(mac).find(({ ip }) => ipFamily(ip) === family && isOfPool(pool, ip));
 
 /** The guest's reserved address, if the guest can have it now. Otherwise it gets an ordinary address rather than none. */

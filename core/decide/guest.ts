@@ -22,7 +22,7 @@ import {
   preferred,
   reservedAddress,
 } from "./guest-address.ts";
-import { recordUse } from "./reserve.ts";
+import { recordUse, rememberLabel } from "./reserve.ts";
 import { Draft } from "./decision-draft.ts";
 import type { DecisionTime, Millis } from "#core/time.ts";
 
@@ -101,9 +101,11 @@ export function decideBind(
   const family = ipFamily(ip);
   const container = containerOf(ledger, pool, mac, family);
   if (container !== undefined) {
-    if (container.ip !== ip) return refuse("the address of the MAC's container is another one");
+    if (container.ip !== ip) return refuse(`this interface got ${container.ip} by CNI`);
     const draft = new Draft(ledger);
     if (container.routed) draft.route(ip, mac);
+    const { owner } = container;
+    draft.events.push({ event: "lease.bound", ip, owner, pool: container.pool, renewed: true });
     return draft.decision({ kind: "bound", ip, seconds });
   }
   const held = ledger
@@ -129,7 +131,11 @@ export function decideBind(
     draft.put({ ...found, ip: held.ip, sequence: draft.nextSequence() });
   else if (held !== undefined && held.ip !== ip) draft.release(held, moment.now, "moved");
   const renewed = held?.ip === ip;
-  const lease = leaseFor(draft, pool, request, held, moment.now);
+  const holder = reserved === ip ? ledger.reservations.at(ip)?.holder : undefined;
+  // A VM that only its reservation identifies gets that name as its label.
+  const isUnnamed = holder?.kind === "vm" && (held ?? request.cocoon) === undefined;
+  const vmID = isUnnamed ? holder.name : held?.guest?.vmID;
+  const lease = leaseFor(draft, pool, { ...request, vmID }, held, moment.now);
   draft.put(lease);
   if (reserved === ip)
     draft.changes.push(...recordUse(ledger.reservations.at(ip), ip, lease.owner));
@@ -172,6 +178,7 @@ export function decideGuestRelease(
   if (lease === undefined) return unchanged(undefined);
   const draft = new Draft(ledger);
   draft.release(lease, moment.now, reason);
+  draft.changes.push(...rememberLabel(ledger, lease));
   return draft.decision(undefined);
 }
 
@@ -219,13 +226,12 @@ export function addressOfGuest(ledger: Ledger, pool: Pool, mac: Mac): Ip | undef
 function leaseFor(
   draft: Draft,
   pool: Pool,
-  request: BindRequest,
+  request: BindRequest & { readonly vmID: string | undefined },
   held: Lease | undefined,
   now: Millis,
 ): GuestLease {
-  const { mac, ip, seconds, guest, cocoon = held?.cocoon } = request;
+  const { mac, ip, seconds, guest, vmID, cocoon = held?.cocoon } = request;
   const renewed = held?.ip === ip ? held : undefined;
-  const vmID = held?.guest?.vmID;
   const told = guest ?? renewed?.guest;
   const details = vmID === undefined ? told : { ...told, vmID };
   return {

@@ -3,7 +3,13 @@
 import { type Ip, type Mac, ipFamily } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
 import { BrokerError } from "#core/errors.ts";
-import { type CocoonVm, type Lease, type Owner, describeOwner } from "#core/ledger/lease.ts";
+import {
+  type CocoonVm,
+  type GuestLease,
+  type Lease,
+  type Owner,
+  describeOwner,
+} from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { type Change, putReservation, reservationKey } from "#core/ledger/record.ts";
 import {
@@ -55,6 +61,20 @@ export function recordUse(
   return [putReservation({ ...reservation, lastUser: userOf(owner) })];
 }
 
+/** A label ends with its lease. The reservation of that name remembers the MAC, which may ask again at once. */
+export function rememberLabel(ledger: Ledger, { guest, owner }: GuestLease): readonly Change[] {
+  const reservation = ledger.reservations.of({ kind: "vm", name: guest?.vmID ?? "" });
+  return reservation === undefined ? [] : recordUse(reservation, reservation.ip, owner);
+}
+
+/** A deleted Cocoon VM's MAC lives on in its snapshots, so that MAC no longer stands for the VM's name. */
+export function forgetUser(ledger: Ledger, { ip, cocoon }: Lease): readonly Change[] {
+  const holder = ledger.reservations.at(ip)?.holder;
+  return holder?.kind === "vm" && holder.name === cocoon?.name
+    ? [putReservation({ ip, holder })]
+    : [];
+}
+
 export interface ReserveRequest {
   readonly holder: ReservationHolder;
   /** Default: the holder's present address, else the next free one. */
@@ -69,6 +89,7 @@ export function decideReserve(
 ): Decision<Reservation | BrokerError> {
   const { holder } = request;
   const existing = ledger.reservations.of(holder);
+  if (existing !== undefined && !isOfPool(pool, existing.ip)) return unchanged(leftPool(existing));
   if (existing !== undefined)
     return unchanged(
       (request.ip ?? existing.ip) === existing.ip ? existing : alreadyReserved(existing),
@@ -149,6 +170,13 @@ function conflictAt(
   const mac = ledger.offer(ip)?.mac;
   return mac === undefined || mac === holder.name ? undefined : refusal(`offered to guest ${mac}`);
 }
+
+const leftPool = ({ ip, holder }: Reservation): BrokerError =>
+  new BrokerError(
+    "address-unavailable",
+    `${ip} is reserved for ${describeHolder(holder)}, but has left this node's pool`,
+    { hint: `run cocoon-net reserve --remove ${ip}, then reserve again` },
+  );
 
 export const alreadyReserved = ({ ip, holder }: Reservation): BrokerError =>
   new BrokerError(

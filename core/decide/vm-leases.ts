@@ -12,6 +12,7 @@ import { Draft } from "./decision-draft.ts";
 import type { Released } from "./detach.ts";
 import type { Decision } from "./effects.ts";
 import { addressOfGuest } from "./guest.ts";
+import { forgetUser } from "./reserve.ts";
 
 /** Ends the MAC's DHCP leases. A CNI lease ends by DEL, and a reservation stays. */
 export function decideReleaseMac(
@@ -22,7 +23,10 @@ export function decideReleaseMac(
 ): Decision<Released> {
   const draft = new Draft(ledger);
   const leases = ledger.heldByGuest(mac);
-  for (const lease of leases) draft.release(lease, now, reason);
+  for (const lease of leases) {
+    draft.release(lease, now, reason);
+    if (reason === "vm-deleted") draft.changes.push(...forgetUser(ledger, lease));
+  }
   return draft.decision({ released: leases.map(({ ip }) => ip) });
 }
 
@@ -44,7 +48,10 @@ export function decideVmsDeleted(
 ): Decision<void> {
   const draft = new Draft(ledger);
   for (const lease of leases)
-    if (ledger.lease(lease.ip) === lease) draft.release(lease, now, "vm-deleted");
+    if (ledger.lease(lease.ip) === lease) {
+      draft.release(lease, now, "vm-deleted");
+      draft.changes.push(...forgetUser(ledger, lease));
+    }
   return draft.decision(undefined);
 }
 

@@ -1,5 +1,6 @@
 // Cocoon's VMs: how they are recognised and named, and how long they keep their addresses.
 
+import { setImmediate } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { decideReboot } from "#core/decide/reboot.ts";
 import { vmIdOfNamespace, vmOfTap } from "#core/ledger/vm.ts";
@@ -140,11 +141,12 @@ test("a VM gets its reserved address by CNI, and again after a reboot without th
   expect(await node.add(A, namespaceOf(A), reserved)).toBe(reserved);
 });
 
-test("a hanging daemon is waited for only by a new Cocoon VM that a reservation might name", async () => {
+test("a hanging daemon is waited for only by a new VM that a reservation might name", async () => {
   await using node = await cocoonNode();
   node.daemon.state.hangs = true;
   node.run();
   await node.boot(2, tapOf(A));
+  await node.boot(3);
   await node.reserve("db", address(6));
   await node.boot(2, tapOf(A));
   await node.boot(3);
@@ -152,4 +154,98 @@ test("a hanging daemon is waited for only by a new Cocoon VM that a reservation 
   expect(node.waited).toEqual([]);
   expect(await node.boot(5, tapOf(B))).toBe(address(5));
   expect(node.waited).toHaveLength(1);
+});
+
+test.each([{ delay: 300 }, { healthy: false }])(
+  "no VM waits for a daemon with %j",
+  async (state) => {
+    await using node = await cocoonNode();
+    await node.reserve("db", address(6));
+    Object.assign(node.daemon.state, state);
+    await node.look();
+    expect(await Promise.race([node.watch.waitFor({ id: A, nic: 0 }), setImmediate("waits")])).toBe(
+      undefined,
+    );
+  },
+);
+
+test("a lease is protected when the daemon lists its VM only after the VM has stopped", async () => {
+  await using node = await cocoonNode();
+  for (const guest of [2, 3, 4, 5, 6]) await node.boot(guest, guest === 2 ? tapOf(A) : undefined);
+  node.depart(2);
+  node.daemon.add(A, "db");
+  await node.look();
+  expect(await node.boot(7)).toBe("exhausted");
+});
+
+test("a woken VM's new MAC gets the reservation, although the MAC of its snapshot asks first", async () => {
+  await using node = await cocoonNode();
+  const reserved = await node.reserve("db", address(6));
+  node.namespaces.set(namespaceOf(A), 1).set(namespaceOf(B), 2);
+  node.daemon.add(A, "db");
+  await node.look();
+  expect(await node.boot(1, veth(1, 1))).toBe(reserved);
+  node.depart(1);
+  node.daemon.remove(A);
+  node.daemon.add(B, "db");
+  await node.look();
+  await node.boot(1, veth(2, 2));
+  expect(await node.boot(2, veth(2, 2), true)).toBe(reserved);
+});
+
+test("a veth that is not Cocoon's is looked up once, and a recreated namespace is found again", async () => {
+  await using node = await cocoonNode();
+  node.daemon.add(A, "db");
+  await node.look();
+  node.namespaces.set(namespaceOf(A), 1);
+  const foreign = veth(2, 2);
+  await node.boot(2, foreign);
+  node.opened.length = 0;
+  await node.boot(2, foreign);
+  await node.look();
+  expect(node.opened).toEqual([]);
+  node.namespaces.set(namespaceOf(A), 3);
+  await node.boot(1, veth(1, 1));
+  await node.boot(3, veth(3, 3));
+  expect([1, 3].map((guest) => node.vms.vmOf(mac(guest))?.name)).toEqual([undefined, "db"]);
+});
+
+test("a VM on a plain tap does not wait for a daemon that lists no MACs", async () => {
+  await using node = await cocoonNode();
+  node.daemon.add(A, "web");
+  await node.look();
+  expect(await Promise.race([node.watch.waitFor(mac(1)), setImmediate("waits")])).toBe(undefined);
+});
+
+const recordOf = (id: string, name: string, ...guests: number[]) => ({
+  id,
+  config: { name },
+  network_configs: guests.map((guest) => ({ mac: mac(guest).toUpperCase() })),
+});
+
+test("listed MACs identify VMs on ports of any name", async () => {
+  await using node = await cocoonNode();
+  await node.boot(12);
+  node.depart(12);
+  const reserved = await node.reserve("db", address(6));
+  node.daemon.state.answer = JSON.stringify([recordOf(A, "db", 10, 11), recordOf(B, "web", 12)]);
+  await node.look();
+  expect(node.vms.vmOf(mac(12))?.name).toBe("web");
+  expect([await node.boot(11), await node.boot(10)]).toEqual([address(3), reserved]);
+  node.daemon.state.answer = "[]";
+  await node.look();
+  expect(node.ledger.heldByGuest(mac(12))).toEqual([]);
+});
+
+test("a listed MAC earns no reservation on another VM's port, as an additional MAC, or when two VMs have it", async () => {
+  await using node = await cocoonNode();
+  await node.reserve("db", address(6));
+  const vms = [recordOf(A, "db", 10)];
+  node.daemon.state.answer = JSON.stringify({ vms });
+  await node.look();
+  expect(await node.boot(10, undefined, true)).toBe(address(2));
+  expect(await node.boot(10, tapOf(B))).toBe(address(2));
+  node.daemon.state.answer = JSON.stringify({ vms: [...vms, recordOf(C, "clone", 10)] });
+  await node.look();
+  expect(await node.boot(10)).toBe(address(2));
 });

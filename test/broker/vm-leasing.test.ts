@@ -136,6 +136,31 @@ describe("a reservation", () => {
     expect(await node.boot(3)).toBe(address(3));
   });
 
+  test("by a label follows each new MAC after a release or a reboot of the guest", async () => {
+    const node = vmNode();
+    const reserved = await node.reserve("db", address(6));
+    for (const guest of [2, 3]) {
+      const ip = address(guest);
+      expect(await node.boot(guest)).toBe(ip);
+      await node.leasing.submit("LABEL", (ledger) => decideLabel(ledger, { ip, vmID: "db" }));
+      await node.vms.release({ mac: mac(guest), ip });
+      expect(await node.boot(guest)).toBe(reserved);
+      expect(node.ledger.lease(reserved)?.guest?.vmID).toBe("db");
+      node.depart(guest);
+    }
+    const ip = address(4);
+    expect(await node.boot(4)).toBe(ip);
+    await node.leasing.submit("LABEL", (ledger) => decideLabel(ledger, { ip, vmID: "db" }));
+    expect(await node.request(4, ip, "init-reboot")).toBe("refused");
+    expect(await node.boot(4)).toBe(reserved);
+  });
+
+  test("whose address has left the pool is not confirmed again", async () => {
+    const node = vmNode();
+    node.ledger.apply([{ op: "put", record: record("db", 99) }]);
+    await expect(node.reserve("db")).rejects.toThrow("has left this node's pool");
+  });
+
   test("whose address is quarantined leaves its VM an ordinary address", async () => {
     const node = await filled([2]);
     await node.vms.decline({ mac: mac(2), ip: await node.reserve(2) });

@@ -115,17 +115,21 @@ export async function cocoonNode() {
     recovered: () => undefined,
   });
   const namespaces = new Map<string, number>();
+  const opened: string[] = [];
   const waited: string[] = [];
   node.vms.useDirectory({
     behind: createPeerIdentity({
       ...node,
       pool: pool(),
-      namespaceId: async (name) => namespaces.get(name),
+      async namespaceId(name) {
+        opened.push(name);
+        return namespaces.get(name);
+      },
       namedNamespaces: async () => [...namespaces.keys()],
     }),
     find: (vm) => watch.find(vm),
     waitFor(vm) {
-      waited.push(vm.id);
+      waited.push(typeof vm === "string" ? vm : vm.id);
       return watch.waitFor(vm);
     },
   });
@@ -133,7 +137,9 @@ export async function cocoonNode() {
   return {
     ...node,
     daemon,
+    watch,
     namespaces,
+    opened,
     waited,
     look: () => watch.look(signal),
     run: () => void watch.run(signal),

@@ -97,14 +97,19 @@ async function plugCocoonVm(undo: AsyncDisposableStack, guest: number) {
     const { ip: requested, serverId = "" } = await wire.ask({ type: "discover", mac: mac(guest) });
     return (await wire.ask({ type: "request", mac: mac(guest), requested, serverId })).ip;
   }
-  return { id, netns, boot, unplug: () => namespace.exec(["ip", "link", "del", "eth0"]) };
+  return { id, netns, wire, boot, unplug: () => namespace.exec(["ip", "link", "del", "eth0"]) };
 }
 
 test("a VM that got its address by CNI gets the same one by DHCP", async () => {
   await using undo = new AsyncDisposableStack();
-  const { id, netns, boot } = await plugCocoonVm(undo, 3);
+  const { id, netns, wire, boot } = await plugCocoonVm(undo, 3);
   const given = addressOf(await callPlugin(node, netns, { verb: "ADD", id }));
+  const status = async () => JSON.stringify(await node.broker.ask("GET", "/v1/status"));
+  // A cloned image remembers another address.
+  await wire.ask({ type: "request", mac: mac(3), requested: "10.94.0.99" });
+  await expect.poll(status).toContain("got no address");
   expect(await boot()).toBe(given);
+  await expect.poll(status).not.toContain("got no address");
 });
 
 test("a VM is named by Cocoon's daemon, and wakes with a new ID and MAC at its reserved address", async () => {

@@ -6,7 +6,7 @@ import { type ServerResponse, createServer } from "node:http";
 export async function startCocoonDaemon(path: string) {
   const names = new Map<string, string>();
   const streams = new Set<ServerResponse>();
-  const state = { healthy: true, hangs: false, answer: undefined as string | undefined };
+  const state = { healthy: true, hangs: false, delay: 0, answer: undefined as string | undefined };
   const statusOf = (id: string) => ({
     backend: "cloud-hypervisor",
     id,
@@ -20,7 +20,7 @@ export async function startCocoonDaemon(path: string) {
     });
   const server = createServer(({ url }, response) => {
     if (state.hangs) return;
-    if (url === "/v1/vms") response.end(state.answer ?? list());
+    if (url === "/v1/vms") setTimeout(() => response.end(state.answer ?? list()), state.delay);
     else if (url === "/healthz")
       response.writeHead(state.healthy ? 200 : 503).end(JSON.stringify({ ok: state.healthy }));
     else if (url === "/v1/events") {
