@@ -64,7 +64,8 @@ export async function startVmBroker(host: Host) {
       namedNamespaces: async () => [...kernel.namespaces.keys()],
     }),
     find: (vm) => cocoon.find(vm),
-    waitFor: (vm) => cocoon.waitFor(vm),
+    // A MAC waits for the next reading of the list, and here only the episode starts one.
+    waitFor: async (key) => (typeof key === "string" ? undefined : cocoon.waitFor(key)),
   });
   const security = createGuestSecurity({
     config: { ...defaults, guestMacCheck: true, guestIsolation: true },
