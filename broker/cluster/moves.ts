@@ -12,6 +12,7 @@ import { toBrokerError } from "#core/errors.ts";
 import type { BusinessEvent } from "#core/events.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { putLease } from "#core/ledger/record.ts";
+import { describeHolder } from "#core/ledger/reservations.ts";
 import { isOfPool } from "#core/space/pool.ts";
 import { type DecisionTime, MINUTE, type Millis, SECOND } from "#core/time.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
@@ -129,6 +130,9 @@ export function createMoves(options: MovesOptions): Moves {
 
   function reasonToKeep(ip: Ip, { follows }: Move): string | undefined {
     if (follows !== undefined && options.isHere(follows)) return `${follows} is still there`;
+    const holder = leasing.ledger.reservations.at(ip)?.holder;
+    if (holder !== undefined && leasing.ledger.lease(ip)?.state !== "leased")
+      return `it is reserved for ${describeHolder(holder)}: first run cocoon-net reserve --remove ${ip} on ${node}`;
     return leasing.ledger.lease(ip)?.state === "quarantined"
       ? "it is in quarantine, because another host was seen using it"
       : undefined;

@@ -1,7 +1,7 @@
 // One address goes to another node: whoever has it keeps it for the time that was left, and nobody else ever has it.
 
 import { describe, expect, test } from "vitest";
-import { putLease } from "#core/ledger/record.ts";
+import { putLease, putReservation } from "#core/ledger/record.ts";
 import { readNode } from "#cluster/records.ts";
 import type { CloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import {
@@ -119,6 +119,13 @@ describe("is refused, and nothing changes:", () => {
   test("a pod has it", async () => {
     await using world = await movingWorld();
     ledgerOf(world, ONE)?.apply([putLease(leaseAt(ADDRESS))]);
+    await refused(world, TWO, "address-unavailable");
+  });
+  test("it is reserved for a VM that has no lease to take along", async () => {
+    await using world = await movingWorld();
+    ledgerOf(world, ONE)?.apply([
+      putReservation({ ip: ADDRESS, holder: { kind: "vm", name: "db" } }),
+    ]);
     await refused(world, TWO, "address-unavailable");
   });
   test("it is in quarantine, since its guest found it in use", async () => {
