@@ -27,7 +27,7 @@ export function unanswered(server: string, thrown: unknown): BrokerError {
         ? `no server of pools and claims runs here: there is no ${server}`
         : `no server answers at ${server}: ${cause.message}`,
       {
-        hint: "start it with `systemctl start cocoon-net-serve` or `cocoon-net serve`, or name another with --server",
+        hint: "start it with `systemctl enable --now cocoon-net-serve` or `cocoon-net serve`, or name another with --server",
         cause,
       },
     );

@@ -62,7 +62,7 @@ export function restoreCommand(context: Context): Command {
     const tell = (text: string): void => context.terminal.err(`${text}\n`);
     const aside = await restoreLedger(config, plan, tell);
     if (aside !== undefined) tell(`the previous ledger is kept as ${aside}`);
-    tell("done; next: systemctl start cocoon-net (or cocoon-net daemon)");
+    tell("done; next: systemctl enable --now cocoon-net (or cocoon-net daemon)");
   });
 }
 
