@@ -4,7 +4,10 @@ import type { NodeReader } from "#broker/offline/stored-node.ts";
 import type { Config } from "#config/load.ts";
 import { toBrokerError } from "#core/errors.ts";
 import type { Context } from "./context.ts";
+import { errorForUser } from "./error-text.ts";
+import { EXIT_NOT_RUNNING } from "./exit-codes.ts";
 
+/** An answer from the files sets exit code 3: scripts rely on it to detect a stopped broker. */
 export async function readNode<Answer>(
   context: Context,
   config: Config,
@@ -20,9 +23,15 @@ export async function readNode<Answer>(
     if (error.code !== "not-ready" || isOtherBroker) throw error;
     const warn = (text: string): void => terminal.err(`warning: ${text}\n`);
     const { readStoredNode } = (await import("#broker/offline/ledger-work.ts")).ledgerWork;
-    const stored = await readStoredNode(config, warn);
+    const stored = await readStoredNode(config, warn).catch((failure: unknown) => {
+      const reason = errorForUser(failure);
+      if (reason.code === "permission-denied") throw reason;
+      warn(reason.message);
+      return undefined;
+    });
     if (stored === undefined) throw error;
     warn(`${error.message}; this answer comes from ${config.stateDir}`);
+    context.exit(EXIT_NOT_RUNNING);
     return question(stored);
   }
 }

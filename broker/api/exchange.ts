@@ -54,10 +54,8 @@ function readBody(request: IncomingMessage): Promise<Buffer> {
   });
 }
 
-class BodyTooLarge extends BrokerError {}
-
 export const bodyTooLarge = (): BrokerError =>
-  new BodyTooLarge("invalid-request", `the body exceeds the limit of ${MAX_BODY_BYTES} bytes`, {
+  new BrokerError("invalid-request", `the body exceeds the limit of ${MAX_BODY_BYTES} bytes`, {
     hint: "a CNI configuration is a few kilobytes; send less",
   });
 
@@ -99,11 +97,7 @@ export function sendError(
     return;
   }
   if (!request.complete) response.setHeader("Connection", "close");
-  sendJson(
-    response,
-    error instanceof BodyTooLarge ? 413 : errorStatus[error.code],
-    errorBody(error),
-  );
+  sendJson(response, errorStatus[error.code], errorBody(error));
 }
 
 /** The JSON text of an object in pieces: one for each item of its lists. */

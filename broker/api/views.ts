@@ -1,5 +1,6 @@
 // The ledger as people and the API see it: leases, pools and single addresses. `ahead` is how far the wall clock is ahead of the ledger's.
 
+import { assignedNameOf } from "#core/ledger/lease-name.ts";
 import { type Ip, type Mac, ipToNumber } from "#core/address/address.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { type Lease, type Owner, describeOwner } from "#core/ledger/lease.ts";
@@ -18,10 +19,7 @@ export type PortOf = (mac: Mac) => string | undefined;
 
 /** What people call the holder. The host name comes last, because the guest chooses it. */
 export function nameOf(lease: Lease): string | undefined {
-  const { podName, podNamespace = "default" } = lease.attachment ?? {};
-  return podName === undefined
-    ? (vmNameOf(lease) ?? lease.guest?.hostname)
-    : `${podNamespace}/${podName}`;
+  return assignedNameOf(lease) ?? lease.guest?.hostname;
 }
 
 function reservedFor(ledger: Ledger, ip: Ip): string | undefined {

@@ -59,19 +59,19 @@ export function leasesCommand(context: Context): Command {
     );
   addSettings(command, "leases").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net leases\n  cocoon-net leases db-\n  cocoon-net leases --sort name --watch\n  cocoon-net leases --output wide --state cooling\n  cocoon-net leases --forget 10.88.100.7\n  cocoon-net leases --label 10.88.100.8=vm-7\n  cocoon-net leases --output json | jq '.[].ip'\n  cocoon-net leases --cluster --node node-7\n\nA terminal gets a short table with names first; a pipe gets the full one.\nWhile the broker is down, the list comes from its files.\n--forget refuses an address that a namespace has, that answers ARP, or whose MAC is on a port.",
+    "\nExamples:\n  cocoon-net leases\n  cocoon-net leases db-\n  cocoon-net leases --sort name --watch\n  cocoon-net leases --output wide --state cooling\n  cocoon-net leases --forget 10.88.100.7\n  cocoon-net leases --label 10.88.100.8=vm-7\n  cocoon-net leases --output json | jq '.[].ip'\n  cocoon-net leases --cluster db-0\n  cocoon-net leases --cluster --node node-7\n\nA terminal gets a short table with names first; a pipe gets the full one.\nWhile the broker is down, the list comes from its files and the exit code is 3.\n--forget refuses an address that a namespace has, that answers ARP, or whose MAC is on a port.",
   );
   return command.action(async (search: string | undefined) => {
     const options: ForgetOptions &
       ClusterOptions &
       Selection & { watch?: true; forget?: string; label?: string } = command.opts();
-    if (search !== undefined && notListing.some((name) => name in options))
-      throw new BrokerError("invalid-request", "a search word works only on this node's list", {
-        hint: "leave it out; to search the cluster, pipe the list through grep",
+    if (search !== undefined && (options.forget ?? options.label) !== undefined)
+      throw new BrokerError("invalid-request", "--forget and --label take no search word", {
+        hint: "leave it out",
       });
     if (options.cluster === true) {
       const { listOfCluster } = (await import("#cli/cluster/work.ts")).clusterWork;
-      await listOfCluster(context, command, options);
+      await listOfCluster(context, command, { ...options, search });
     } else if (options.label !== undefined) await label(context, command, options.label);
     else if (options.forget === undefined)
       await (options.watch === true ? watchLeases : listLeases)(context, command, {

@@ -16,7 +16,7 @@ export function poolCommand(context: Context): Command {
     .addOption(outputOption());
   addSettings(add, "pool").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net pool add 10.88.101.0/24\n  cocoon-net pool add\n\nThe broker first claims the block in its central store and attaches it in the cloud, where it has them.\nNo lease changes. The block's first host address becomes its gateway. If the command is interrupted, run it again.\nOn Volcengine, use cocoon-net init --pool-size instead.",
+    "\nExamples:\n  cocoon-net pool add 10.88.101.0/24\n  cocoon-net pool add\n\nThe broker first claims the block in its central store and attaches it in the cloud, where it has them.\nNo lease changes. The block's first host address becomes its gateway.\nIf the command is interrupted and cocoon-net status shows no new block, run it again.\nOn Volcengine, use cocoon-net init --pool-size instead.",
   );
   add.action(
     async (

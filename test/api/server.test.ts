@@ -105,7 +105,7 @@ describe("refusals", () => {
     [
       "an announced body that is too long",
       request("POST", "/v1/cni", "", { "Content-Length": String(MAX_BODY_BYTES + 1) }),
-      413,
+      400,
       "invalid-request",
     ],
     [
@@ -185,7 +185,7 @@ describe("refusals", () => {
     const chunk = `10000\r\n${"x".repeat(0x10000)}\r\n`;
     const bytes = `POST /v1/cni HTTP/1.1\r\nHost: cocoon-net\r\nTransfer-Encoding: chunked\r\n\r\n${chunk.repeat(18)}0\r\n\r\n`;
     const answer = await exchange(broker.socket, bytes);
-    expect(answer.status).toBe(413);
+    expect(answer.status).toBe(400);
     expect(answer.body).toContain("limit of 1048576 bytes");
   });
 

@@ -26,13 +26,13 @@ test("leases --cluster lists them, and names those that are not where they belon
   await cluster.lease("10.1.200.1", "b");
   await cluster.put("/cocoon-net/pool/10.1.10.6", "[]");
   const { out, err } = await run("leases --cluster");
-  expect(out).toBe(`IP           NODE  STATE    OWNER                    SINCE    UNTIL
-10.1.10.5    b     leased   -                        -        -
-10.1.100.9   a     cooling  -                        -        -
-10.1.100.10  a     leased   guest 52:54:00:00:00:01  2 h ago  -
-10.1.100.77  b     leased   -                        -        -
-10.1.101.1   a     leased   -                        -        -
-10.1.200.1   b     leased   -                        -        -
+  expect(out).toBe(`IP           NODE  STATE    OWNER                    SINCE    UNTIL  NAME
+10.1.10.5    b     leased   -                        -        -      -
+10.1.100.9   a     cooling  -                        -        -      -
+10.1.100.10  a     leased   guest 52:54:00:00:00:01  2 h ago  -      -
+10.1.100.77  b     leased   -                        -        -      -
+10.1.101.1   a     leased   -                        -        -      -
+10.1.200.1   b     leased   -                        -        -      -
 `);
   expect(err).toContain("/cocoon-net/pool/10.1.10.6 is invalid");
   expect(err).toContain(
@@ -72,6 +72,10 @@ test("a page has a thousand, and says where the next begins", async () => {
     if (next !== undefined) expect(page.err).toContain(`--cluster --after ${next}\n`);
   } while (next !== undefined);
   expect([sizes, seen.size]).toEqual([[1_000, 101], 1_101]);
+
+  await cluster.lease("10.1.10.5", "b", { name: "shop/db-0" });
+  await cluster.lease("10.1.110.99", "a", { name: "shop/db-1" });
+  expect((await run("leases --cluster db-")).out).toMatch(/NAME\n.*db-0\n.*db-1\n$/);
 });
 
 test("why names the node, where no broker runs or the store is asked for", async () => {

@@ -9,7 +9,7 @@ import type { Node } from "#test/kit/node.ts";
 import { callPlugin } from "#test/kit/plugin-call.ts";
 import { idleNode } from "#test/kit/serving-node.ts";
 import { poolPath } from "./answers.ts";
-import { openGkeWorld } from "./gke-world.ts";
+import { GKE_NODE, openGkeWorld } from "./gke-world.ts";
 import { plugGuest, reach } from "./serving.ts";
 import { AT_ONCE } from "./volcengine-scenario.ts";
 import { openVolcengineWorld } from "./volcengine-world.ts";
@@ -86,6 +86,34 @@ test("without a cloud the cluster chooses the block and records it", async () =>
   expect((await statusOf(node)).problems).toEqual([]);
   await broker.stop();
   expect(await node.cocoonNet("node", "show", "node", ...flags)).toContain(subnet);
+});
+
+test("an adopted GKE node serves a range that the operator attached", async () => {
+  await using world = await openGkeWorld();
+  const { node, fake } = world;
+  const [rangeName, block] = ["cocoon-pods", "10.205.101.0/24"];
+  await fake.change({
+    kind: "add-secondary-range",
+    subnetwork: "nodes",
+    rangeName,
+    ipCidrRange: RANGE,
+  });
+  for (const ipCidrRange of [world.subnet, block]) {
+    const alias = { ipCidrRange, subnetworkRangeName: rangeName };
+    await fake.change({ kind: "add-foreign-alias", instance: GKE_NODE, alias });
+  }
+  await node.cocoonNet("adopt", "--platform", "gke", "--subnet", world.subnet, "--pool-size", "1");
+  await using broker = await startBroker(node);
+  await callPlugin(node, node.namespace.path, { verb: "ADD", id: "first" });
+  expect((await node.tryCocoonNet("pool", "add", block)).stderr).toContain("--attached");
+  await node.cocoonNet("pool", "add", block, "--attached");
+  await using guest = await plugGuest(world, 1);
+  expect(guest.address).toMatch(/^10\.205\.101\./);
+  expect((await reach(world, guest)).inside).toMatchObject({ from: guest.address });
+  await node.cocoonNet("adopt", "--pool-size", "253");
+  await expect.poll(async () => (await statusOf(node)).pool.size).toBe(506);
+  await broker.stop();
+  expect(await node.cocoonNet("teardown", "--dry-run")).not.toMatch(/(remove|delete).*alias/);
 });
 
 test("Volcengine refuses a block, and the command that it names enlarges the serving pool", async () => {

@@ -4,7 +4,8 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
-import { callForPod, stageNode } from "#test/operate/staged-node.ts";
+import { callPlugin } from "#test/kit/plugin-call.ts";
+import { stageNode } from "#test/operate/staged-node.ts";
 
 const {
   panels,
@@ -59,7 +60,7 @@ test("every panel shows a number, with the labels that its legend uses", async (
   // A full pool has no forecast, and only a full one has refusals.
   const forecasts = panels.filter(({ title }) => title.includes("runs out"));
   for (const panel of forecasts) await shown(panel);
-  await callForPod(node, "DEL", "unknown");
+  await callPlugin(node, node.namespace.path, { verb: "DEL", id: "unknown" });
   await staged.fill();
   for (const panel of panels) if (!forecasts.includes(panel)) await shown(panel);
 

@@ -6,7 +6,7 @@ import { stripVTControlCharacters } from "node:util";
 import { beforeAll, expect, test } from "vitest";
 import { COCOON_NET } from "#test/kit/broker-process.ts";
 import { commandsBySection } from "#test/packaging/guide-page.ts";
-import { LATE_VM, callForPod, stageNode } from "#test/operate/staged-node.ts";
+import { LATE_VM, stageNode } from "#test/operate/staged-node.ts";
 
 let staged: Awaited<ReturnType<typeof stageNode>>;
 let node: typeof staged.node;
@@ -16,8 +16,12 @@ beforeAll(async () => {
   return () => staged[Symbol.asyncDispose]();
 });
 
-const whoHad = () =>
-  node.cocoonNet("why", staged.past.ip, "--at", new Date(staged.past.at).toISOString());
+async function whoHad(code = 0) {
+  const { ip, at } = staged.past;
+  const output = await node.tryCocoonNet("why", ip, "--at", new Date(at).toISOString());
+  expect(output.code).toBe(code);
+  return output.stdout;
+}
 const onTerminal = (words: string) =>
   node.namespace.exec(["script", "-qec", `stty cols 80; ${COCOON_NET} ${words}`, "/dev/null"], {
     env: { ...node.env, TERM: "xterm", NO_COLOR: "" },
@@ -96,7 +100,7 @@ test("pool add ends the problems and changes no lease", async () => {
 });
 
 test("a terminal gets names first, 80 columns and whole colour codes", async () => {
-  await callForPod(node, "ADD", `${"a-long-name-".repeat(10)}7`);
+  await staged.pods.add(`${"a-long-name-".repeat(10)}7`);
   const lines = (await onTerminal("leases --sort name")).split("\r\n");
   expect(lines.join("\n")).toMatch(/^NAME +IP.*\nshop\/a-long\S+…\S+-7 .*\nshop\/db-0 /s);
   expect(lines.filter(({ length }) => length > 80)).toEqual([]);
@@ -109,10 +113,21 @@ test("leases --watch and events --since --follow show each change once", async (
   await using watch = node.startCocoonNet("leases", "--watch", "web-");
   await using events = node.startCocoonNet("events", "--since", "1h", "--follow");
   await expect.poll(() => watch.stdout() !== "" && events.stdout() !== "").toBe(true);
-  await callForPod(node, "ADD", "web-1");
+  await staged.pods.add("web-1");
   for (const running of [watch, events])
     await expect.poll(() => running.stdout()).toContain("shop/web-1");
   expect(events.stdout().match(/lease\.bound.*shop\/(db-0|web-1)/g)).toHaveLength(2);
+});
+
+test("leases --watch redraws a terminal within its height", async () => {
+  const line = `stty cols 80 rows 6; exec ${COCOON_NET} leases --watch --sort name`;
+  await using watch = node.namespace.spawn(["script", "-qefc", line, "/dev/null"], {
+    env: node.env,
+  });
+  const screen = () => watch.stdout().split("\u001b[H\u001b[J").at(-1);
+  await expect.poll(screen).toContain("shop/db-0");
+  await staged.pods.add("a-first");
+  await expect.poll(screen).toMatch(/^NAME.*\r\nshop\/a-first(.*\r\n){3}3 of \d+ shown.*\r\n$/);
 });
 
 test("a misspelt config key is reported, and the commands still answer", async () => {
@@ -173,9 +188,9 @@ test("without root every command says so in the same words", async () => {
 
 test("the answers outlast the broker, and doctor fails while it is down", async () => {
   await node.broker.kill();
-  expect(await whoHad()).toContain("shop/backup-7 had");
+  expect(await whoHad(3)).toContain("shop/backup-7 had");
   expect(await node.tryCocoonNet("leases", "db-0")).toMatchObject({
-    code: 0,
+    code: 3,
     stdout: expect.stringContaining(staged.db),
     stderr: expect.stringContaining("not running"),
   });
@@ -214,6 +229,28 @@ test.each(["operate.md", "troubleshooting.md"])(
     }
   },
 );
+
+test("a reload names settings that need a restart, and refuses those that would fail it", async () => {
+  const path = join(node.folder, "reloaded.yaml");
+  await writeFile(path, "");
+  await node.broker.stop();
+  {
+    await using daemon = node.startCocoonNet("daemon", "--config", path);
+    await expect.poll(() => daemon.stderr()).toContain('"serving"');
+    for (const [text, logged] of [
+      ['web-addr: ":8080"', /web-addr none → :8080; restart/],
+      ["store: redis://:secret@127.0.0.1:1", /store changed; restart/],
+      ["web-addr: 0.0.0.0:8080", /nothing is reloaded: .*needs TLS and a token/],
+    ] as const) {
+      await writeFile(path, text);
+      process.kill(daemon.pid, "SIGHUP");
+      await expect.poll(() => daemon.stderr()).toMatch(logged);
+    }
+    expect(daemon.stderr()).not.toContain("secret");
+  }
+  expect((await node.tryCocoonNet("config", "check", path)).code).toBe(2);
+  await node.broker.start();
+});
 
 test("under journald, log lines and a failed start carry their priority", async () => {
   const daemon = [

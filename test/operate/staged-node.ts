@@ -5,6 +5,7 @@ import { SegmentWriter } from "#broker/history/segments.ts";
 import { DAY, HOUR } from "#core/time.ts";
 import { COCOON_IPAM } from "#test/kit/broker-process.ts";
 import { client } from "#test/kit/client-packet.ts";
+import { namespaces } from "#test/kit/namespaces.ts";
 import type { Node } from "#test/kit/node.ts";
 import { addressOf, callEnvironment, confText } from "#test/kit/plugin-call.ts";
 import { runPlugin } from "#test/kit/plugin-process.ts";
@@ -14,13 +15,30 @@ import { waitFor } from "#test/kit/wait-for.ts";
 /** The VM that finds the pool full. */
 export const LATE_VM = { mac: client(99), port: "tap-late", name: "late-vm" };
 
-export function callForPod(node: Node, verb: "ADD" | "DEL", name: string) {
-  const call = { verb, id: Buffer.from(name).toString("hex").padEnd(64, "0").slice(0, 64) };
-  const CNI_ARGS = `IgnoreUnknown=1;K8S_POD_NAMESPACE=shop;K8S_POD_NAME=${name}`;
-  return runPlugin(COCOON_IPAM, {
-    env: { ...callEnvironment(node.namespace.path, call), CNI_ARGS },
-    stdin: confText(node, call),
-  });
+/** Named pods that use their addresses; otherwise the broker would release them during a slow run. */
+export async function openPods(node: Node) {
+  const net = await namespaces("pods");
+  await net.pods.exec(["ip", "link", "add", "eth0", "type", "veth", "peer", "name", "peer0"]);
+  function callFor(verb: "ADD" | "DEL", name: string) {
+    const call = { verb, id: Buffer.from(name).toString("hex").padEnd(64, "0").slice(0, 64) };
+    const CNI_ARGS = `IgnoreUnknown=1;K8S_POD_NAMESPACE=shop;K8S_POD_NAME=${name}`;
+    return runPlugin(COCOON_IPAM, {
+      env: { ...callEnvironment(net.pods.path, call), CNI_ARGS },
+      stdin: confText(node, call),
+    });
+  }
+  return {
+    async add(name: string) {
+      const ip = addressOf(await callFor("ADD", name));
+      await net.pods.exec(["ip", "address", "add", ip, "dev", "eth0"]);
+      return ip;
+    },
+    async remove(name: string, ip: string) {
+      await net.pods.exec(["ip", "address", "del", `${ip}/32`, "dev", "eth0"]);
+      await callFor("DEL", name);
+    },
+    [Symbol.asyncDispose]: () => net[Symbol.asyncDispose](),
+  };
 }
 
 /** No test can wait for days, so the earlier samples are written beforehand: one more address every twelve hours. */
@@ -41,14 +59,16 @@ export async function stageNode(setting: ServingSetting = {}) {
   const node = undo.use(
     await startNode({ subnet: "172.20.7.0/28", prepare: writeEarlierUse, ...setting }),
   );
-  const ip = addressOf(await callForPod(node, "ADD", "backup-7"));
+  const pods = undo.use(await openPods(node));
+  const ip = await pods.add("backup-7");
   const past = { ip, at: (await node.lease(ip))?.since ?? 0 };
-  const db = addressOf(await callForPod(node, "ADD", "db-0"));
+  const db = await pods.add("db-0");
   for (let vm = 1; vm <= 8; vm++) await node.vms.boot(client(vm));
-  await callForPod(node, "DEL", "backup-7");
+  await pods.remove("backup-7", ip);
   const held = undo.move();
   return {
     node,
+    pods,
     past,
     db,
     /** Takes the last addresses, including `past.ip`, and has LATE_VM refused. */
