@@ -107,7 +107,7 @@ export async function serve(node: ReadyNode, signal: AbortSignal): Promise<void>
   notifier.ready(`serving ${subnet} on ${bridge}`);
   notifier.startWatchdog(() => services.leasing.healthy());
   const { guestIsolation, guestMacCheck } = config;
-  log.info({ guestIsolation, guestMacCheck }, "guests' ports: changed by flags of these names");
+  log.info({ guestIsolation, guestMacCheck }, "VM isolation and MAC check settings");
   log.info({ subnet, bridge, leases: leased }, "serving");
   await runTasks([...node.tasks, node.history, metricsDoor, ...(page ? [page] : [])], signal);
   health.notServing = "stopping";

@@ -153,6 +153,8 @@ const addressSchema = z.looseObject({
   expiry: z._default(z.string(), ""),
   since: z._default(z.string(), ""),
   vmID: z._default(z.string(), ""),
+  /** `namespace/pod` or the VM's name; absent in records of older releases. */
+  name: z.optional(z.string()),
   /** The name for which it is kept when nobody has it. */
   sticky: z.optional(z.string()),
 });

@@ -90,7 +90,16 @@ export async function startServer(config: Config): Promise<Access> {
   notifier.ready(status);
   notifier.startWatchdog(() => true);
   const all = opening.move();
-  return { ...access, [Symbol.asyncDispose]: () => all.disposeAsync() };
+  return {
+    ...access,
+    reload() {
+      log.info(
+        "reloading the API's tokens and certificates; settings and the web page's certificate need a restart",
+      );
+      return access.reload();
+    },
+    [Symbol.asyncDispose]: () => all.disposeAsync(),
+  };
 }
 
 /** By what names clients on this machine, and those who were told its name, reach the server. */

@@ -7,6 +7,7 @@ import type { Pool } from "#core/address/range.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import type { Lease, Owner } from "#core/ledger/lease.ts";
+import { assignedNameOf } from "#core/ledger/lease-name.ts";
 import { type Change, ipOfKey } from "#core/ledger/record.ts";
 import { NODE_POOL, isOfPool } from "#core/space/pool.ts";
 import type { Millis } from "#core/time.ts";
@@ -180,6 +181,8 @@ export class LeaseMirror {
       epoch,
       state: lease.state,
       holder: holderOf(lease.owner),
+      // Not the DHCP host name, which a guest could change to flood the store.
+      name: assignedNameOf(lease),
       holderKind: lease.owner?.kind,
       mac: lease.mac ?? "",
       expiry: time(until),

@@ -4,6 +4,7 @@ import { asError } from "#core/errors.ts";
 import type { Config } from "#config/load.ts";
 import { settings } from "#config/schema.ts";
 import type { Setting } from "#config/value-kinds.ts";
+import { webListenerOf } from "#config/web-settings.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
 import { leftOut } from "#state/left-out.ts";
@@ -62,6 +63,8 @@ export function createServed(
 
   async function takeUp(readConfig: () => Promise<Config>): Promise<void> {
     const wanted = await readConfig();
+    // Never recommend a restart that would fail.
+    webListenerOf(wanted);
     const file = await readServedPool(config.poolFile);
     const before = { config, recorded };
     config = withThese(liveSettings, config, wanted);
@@ -119,11 +122,18 @@ const withThese = <Whole extends object>(
 
 function settingChanges(before: Config, after: Config): readonly string[] {
   const [old, now]: readonly Readonly<Record<string, unknown>>[] = [{ ...before }, { ...after }];
-  return Object.entries<Setting>(settings)
-    .filter(([, { usedBy }]) => usedBy.includes("daemon"))
-    .map(([name, { key }]) => ({ name: key, from: inWords(old?.[name]), to: inWords(now?.[name]) }))
-    .filter(({ from, to }) => from !== to)
-    .map(changeInWords);
+  return (
+    Object.entries<Setting>(settings)
+      .filter(([, { usedBy }]) => usedBy.includes("daemon"))
+      .map(([name, { key }]) => ({
+        name: key,
+        from: inWords(old?.[name]),
+        to: inWords(now?.[name]),
+      }))
+      .filter(({ from, to }) => from !== to)
+      // A store's address can hold a password.
+      .map((change) => (change.name === "store" ? "store changed" : changeInWords(change)))
+  );
 }
 
 const changeInWords = ({ name, from, to }: PoolChange): string => `${name} ${from} → ${to}`;

@@ -19,7 +19,7 @@ export async function explainInCluster(
   const ip = parseIp(text);
   if (ip === undefined)
     throw new BrokerError("invalid-request", `${JSON.stringify(text)} is not an IP address`, {
-      hint: "give one address, for example 10.88.100.7",
+      hint: "give one address, for example 10.88.100.7; to find a name or MAC: cocoon-net leases --cluster <search>",
     });
   // `why` has reported unknown keys already.
   const central = await context.store(await context.config(command, () => undefined));
@@ -52,6 +52,7 @@ function forPeople(found: Omit<FoundAddress, "nonsense">, now: number): string {
     ["moving", move && `from ${move.from.node} to ${move.to.node}, begun ${time(move.since)}`],
     ["state", lease?.state ?? "free, as far as the store knows"],
     ["node", lease?.node],
+    ["name", lease?.name],
     ["owner", lease?.holder],
     ["since", time(lease?.since)],
     ["until", time(lease?.expiry)],

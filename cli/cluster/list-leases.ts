@@ -1,6 +1,8 @@
 // cocoon-net leases --cluster: the addresses of all nodes, a page at a time, or those of one node.
 
 import type { Command } from "commander";
+import type { CentralStore } from "#cluster/central-store.ts";
+import { MAX_PAGE } from "#cluster/store.ts";
 import {
   type AddressPage,
   type SeenAddress,
@@ -18,19 +20,29 @@ export interface ClusterOptions {
   readonly node?: string;
   readonly after?: string;
   readonly state?: string;
+  readonly search?: string | undefined;
 }
 
 export async function listOfCluster(
   context: Context,
   command: Command,
-  { node, after, state }: ClusterOptions,
+  { node, after, state, search }: ClusterOptions,
 ): Promise<void> {
   const central = await context.store(await lenientConfig(context, command));
   await using _store = central.store;
-  const page: AddressPage = await context.terminal.progress("reading the addresses", () =>
-    node === undefined ? readAddressPage(central, after) : readAddressesOf(central, node),
-  );
-  const leases = page.addresses.filter((lease) => state === undefined || lease.state === state);
+  const word = search?.toLowerCase() ?? "";
+  const matches = (lease: SeenAddress): boolean =>
+    (state === undefined || lease.state === state) &&
+    [lease.ip, lease.name, lease.holder, lease.mac, lease.vmID].some((text) =>
+      text?.toLowerCase().includes(word),
+    );
+  const page: AddressPage = await context.terminal.progress("reading the addresses", () => {
+    if (node !== undefined) return readAddressesOf(central, node);
+    return search === undefined
+      ? readAddressPage(central, after)
+      : searchPages(central, matches, after);
+  });
+  const leases = page.addresses.filter(matches);
   const { next } = page;
   await showAnswer(context, command, { leases, ...(next === undefined ? {} : { next }) }, (wide) =>
     clusterTable(leases, wide, context.now()),
@@ -40,7 +52,27 @@ export async function listOfCluster(
     if (conflict !== undefined)
       context.terminal.err(`${context.terminal.colour("red", "conflict")}: ${ip}: ${conflict}\n`);
   if (next !== undefined)
-    context.terminal.err(`there are more: cocoon-net leases --cluster --after ${next}\n`);
+    context.terminal.err(
+      `there are more: cocoon-net leases --cluster --after ${next}${word && " <search>"}\n`,
+    );
+}
+
+/** Reads on until the store ends or the matches fill a page. */
+async function searchPages(
+  central: CentralStore,
+  matches: (lease: SeenAddress) => boolean,
+  after: string | undefined,
+): Promise<AddressPage> {
+  let found: AddressPage = { addresses: [], nonsense: [] };
+  do {
+    const page = await readAddressPage(central, found.next ?? after);
+    found = {
+      ...page,
+      addresses: found.addresses.concat(page.addresses.filter(matches)),
+      nonsense: found.nonsense.concat(page.nonsense),
+    };
+  } while (found.next !== undefined && found.addresses.length < MAX_PAGE);
+  return found;
 }
 
 function clusterTable(leases: readonly SeenAddress[], wide: boolean, now: number): string {
@@ -49,7 +81,16 @@ function clusterTable(leases: readonly SeenAddress[], wide: boolean, now: number
     return Number.isNaN(at) ? "-" : relative(at, now);
   };
   return formatTable(
-    ["IP", "NODE", "STATE", "OWNER", "SINCE", "UNTIL", ...(wide ? ["EPOCH", "MAC", "VM"] : [])],
+    [
+      "IP",
+      "NODE",
+      "STATE",
+      "OWNER",
+      "SINCE",
+      "UNTIL",
+      ...(wide ? ["EPOCH", "MAC", "VM"] : []),
+      "NAME",
+    ],
     leases.map((lease) => [
       lease.ip,
       lease.node,
@@ -58,6 +99,7 @@ function clusterTable(leases: readonly SeenAddress[], wide: boolean, now: number
       time(lease.since),
       time(lease.expiry),
       ...(wide ? [String(lease.epoch), lease.mac || "-", lease.vmID || "-"] : []),
+      lease.name ?? "-",
     ]),
   );
 }

@@ -162,10 +162,20 @@ async function readHolders(central: CentralStore): Promise<readonly Holder[]> {
 }
 
 /** Only a guest's lease has an expiry. */
-const holderOf = ({ ip, state, expiry, vmID, holder, mac, node, since }: SeenAddress): Holder => ({
+const holderOf = ({
+  ip,
+  state,
+  expiry,
+  name,
+  vmID,
+  holder,
+  mac,
+  node,
+  since,
+}: SeenAddress): Holder => ({
   ip,
   kind: state === "cooling" || state === "quarantined" ? state : expiry === "" ? "pod" : "vm",
-  name: vmID || holder,
+  name: name ?? (vmID || holder),
   mac,
   place: node,
   since: Date.parse(since) || undefined,

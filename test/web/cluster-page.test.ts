@@ -7,6 +7,7 @@ import { OPERATOR_TOKEN_FILE } from "#api/server-files.ts";
 import { client } from "#test/kit/client-packet.ts";
 import { startRedis } from "#test/kit/redis-server.ts";
 import { startNode } from "#test/kit/serving-node.ts";
+import { openPods } from "#test/operate/staged-node.ts";
 import { audit, openBrowser, openPage } from "./browser.ts";
 
 const pool = (name: string, spec: object) =>
@@ -26,6 +27,8 @@ test("an operator sees nodes, their addresses and the tree of pools", async () =
       await idle.cocoonNet("cluster", "init", "--parent", "10.94.0.0/16");
     },
   });
+  await using pods = await openPods(node);
+  await pods.add("db-0");
   const ip = await node.vms.boot(client(1));
   const [socket, manifest] = [join(node.folder, "serve.sock"), join(node.folder, "pools.yaml")];
   await using server = node.startCocoonNet(
@@ -63,7 +66,11 @@ test("an operator sees nodes, their addresses and the tree of pools", async () =
   await page.getByRole("searchbox").fill(client(1));
   await page.locator(".map").waitFor({ state: "detached" });
   await table("Holders").toContain(ip);
+  await page.getByRole("searchbox").fill("db-0");
+  await table("Holders").toContain("shop/db-0");
   await page.getByRole("searchbox").fill("");
+  process.kill(server.pid, "SIGHUP");
+  await expect.poll(() => server.stderr()).toContain("need a restart");
 
   await node.broker.stop();
   await page.getByText("Nodes that are not ready: 1").waitFor();
