@@ -1,7 +1,7 @@
 // A node that is to be emptied: it gives nothing new away, and whoever has an address there keeps it until he goes.
 
 import type { Prefix } from "#core/address/prefix.ts";
-import { BrokerError } from "#core/errors.ts";
+import { BrokerError, toBrokerError } from "#core/errors.ts";
 import type { CentralStore } from "./central-store.ts";
 import { readWithin } from "./read-addresses.ts";
 import { readAddress, readNode } from "./records.ts";
@@ -10,7 +10,7 @@ import { settle } from "./settle.ts";
 /** The node writes its record too, every few seconds at most. */
 const MAX_TRIES = 5;
 
-/** The node follows within a minute. Throws `unknown-lease` where there is no such node. */
+/** The node follows within two seconds. Throws `unknown-lease` where there is no such node. */
 export async function setDrain(
   { store, keys }: CentralStore,
   node: string,
@@ -18,7 +18,7 @@ export async function setDrain(
 ): Promise<void> {
   const key = keys.nodes(node);
   for (let tries = 0; tries < MAX_TRIES; tries++) {
-    const [entry] = await store.get([key]);
+    const [entry, order] = await store.get([key, keys.drain(node)]);
     const read = readNode(entry?.value ?? "");
     if (entry === undefined || "fault" in read)
       throw new BrokerError("unknown-lease", `no node ${node} is registered`, {
@@ -27,7 +27,21 @@ export async function setDrain(
     // What it said before was said to another wish.
     const closed = read.value.drain === drain ? read.value.closed : "";
     const value = JSON.stringify({ ...read.value, drain, closed });
-    const outcome = await settle(store, [{ key, is: entry.revision }], [{ key, value }]);
+    const unchanged = [{ key, is: entry.revision }];
+    const { instance } = read.value;
+    const decision = {
+      key: keys.drain(node),
+      ...(drain && { value: JSON.stringify({ instance }) }),
+    };
+    // Older nodes read only the flag in their record.
+    const outcome = await settle(store, unchanged, [{ key, value }, decision]).catch(
+      (thrown: unknown) => {
+        // A node's role may still drain that node, and undo a drain that is not an operator's.
+        if (toBrokerError(thrown).code !== "store-refused" || (!drain && order !== undefined))
+          throw thrown;
+        return settle(store, unchanged, [{ key, value }]);
+      },
+    );
     if (outcome.made) return;
   }
   throw new BrokerError("overloaded", `${keys.shown(key)} changes all the time`, {

@@ -153,6 +153,7 @@ export async function forgetNode(
     [
       ...(record === undefined ? [] : [forgottenRecord(record, epoch)]),
       ...(isCurrent ? [{ key: keys.subnets(node) }] : []),
+      ...(isCurrent && tombstone !== undefined ? [{ key: keys.drain(node) }] : []),
       ...(tombstone === undefined
         ? []
         : [{ key: keys.ended(node), value: JSON.stringify(tombstone) }]),

@@ -50,6 +50,8 @@ export class Keys {
   get pause(): string {
     return `${this.root}/operator/reclaim-pause`;
   }
+  /** Names the machine that an operator has drained. The role of a node cannot write it. */
+  readonly drain = (node: string): string => `${this.root}/operator/drain/${node}`;
   /** There for the first seconds of a cluster, in which running nodes restore their blocks. */
   get recovery(): string {
     return `${this.root}/recovery`;

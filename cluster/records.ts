@@ -125,6 +125,11 @@ export type SessionRecord = z.infer<typeof sessionSchema>;
 const tombstoneSchema = z.looseObject({ epoch: z.number(), instance: z.string() });
 export const readTombstone = (text: string): Read<Identity> => readAs(tombstoneSchema, text);
 
+/** `operator/drain/<node>`: the drain does not apply to a later machine of that name. */
+const drainSchema = z.looseObject({ instance: z.string() });
+export const readDrain = (text: string): Read<z.infer<typeof drainSchema>> =>
+  readAs(drainSchema, text);
+
 /** `guards/disputes/<owner>/<broker>`: the node that disputes, and the blocks that it holds. */
 const disputeSchema = z.looseObject({ node: z.string(), instance: z.string(), blocks: prefixes });
 export const readDispute = (text: string): Read<z.infer<typeof disputeSchema>> =>

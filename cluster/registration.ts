@@ -63,6 +63,8 @@ export interface Member {
   readonly subnet: Prefix;
   /** All that the store had under its epoch when it registered. */
   readonly found?: readonly Prefix[];
+  /** How many blocks the rest of the cluster had then. */
+  readonly clusterBlocks?: number;
   /** Addresses that have moved here, as the store knows. */
   readonly singles: readonly Ip[];
   /** Every later write of this member names the revision of its session's key: whoever took its place has another one. */
@@ -142,6 +144,7 @@ export async function register(
         subnet,
         ...own.map(({ prefix }) => prefix).filter((prefix) => !containsPrefix(subnet, prefix)),
       ],
+      clusterBlocks: seen.view.blocks.length - own.length,
       singles: own.flatMap(({ prefix }) => (isSingle(prefix) ? prefixAddress(prefix) : [])),
       fence: { key: keys.sessions(node), is: outcome.revision },
     };

@@ -37,6 +37,8 @@ const schema = z.object({
   over: z.optional(z.string()),
   /** Why the node stopped allocating: another living machine holds some of its addresses. */
   conflict: z.optional(z.string()),
+  /** The blocks to which the conflict is limited. Without any, the whole node stops. */
+  disputed: z.optional(z.array(z.string())),
 });
 export type MemberFile = z.infer<typeof schema>;
 
@@ -79,11 +81,17 @@ export async function keepIdentity(
 ): Promise<void> {
   const before = await readMember(path);
   const own = before?.instance === file.instance ? before : undefined;
-  await write(path, { ...file, fence: own?.fence, drained: own?.drained, conflict: own?.conflict });
+  await write(path, {
+    ...file,
+    fence: own?.fence,
+    drained: own?.drained,
+    conflict: own?.conflict,
+    disputed: own?.disputed,
+  });
 }
 
 /** What keeps the node from giving anything away, whatever it hears. */
-export type Promises = Pick<MemberFile, "fence" | "drained" | "over" | "conflict">;
+export type Promises = Pick<MemberFile, "fence" | "drained" | "over" | "conflict" | "disputed">;
 
 export const readPromises = async (path: string): Promise<Promises> =>
   (await readMember(path)) ?? {};

@@ -1,9 +1,9 @@
 // Whether this machine is the one that its state folder was made on. Checked once, before the broker serves.
 
 import { dirname } from "node:path";
-import { setTimeout as pause } from "node:timers/promises";
 import { BrokerError } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
+import { pause } from "#broker/task.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { cloneProof, keepMachine, machineFileBeside, readMachine } from "#state/machine-file.ts";
 import { readMember } from "#state/member-file.ts";
@@ -48,7 +48,7 @@ export async function checkMachine(options: CloneCheckOptions): Promise<MachineV
     await selfFence.conflict(cloneError(options, proof).message);
     return { clone: proof };
   }
-  if (own?.record?.instance === instance) await selfFence.drain(own.record.drain);
+  if (own?.record?.instance === instance) await selfFence.drain(own.isDrained);
   if (isOriginal) {
     // The cloud's word outranks the DMI UUID.
     if (kept !== undefined) await keepMachine(memberFile, { instance, uuid, bootId: kept.bootId });

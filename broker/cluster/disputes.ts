@@ -101,6 +101,12 @@ export async function readDisputes(
   return { clones, overlaps: rivalsOf(claimed, own.held) };
 }
 
+/** The claimant's blocks that `others` overlap. Empty where the whole node must stop: no block is left, or the list may be cut short. */
+export function disputedPart({ held }: Claimant, others: readonly Block[]): readonly Prefix[] {
+  const blocks = held.filter((block) => rivalsOf(others, [block]).length > 0);
+  return blocks.length < held.length && others.length < MAX_DISPUTES ? blocks : [];
+}
+
 export const overlapError = ({ prefix, node }: Block): BrokerError =>
   new BrokerError(
     "address-unavailable",

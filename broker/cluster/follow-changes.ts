@@ -1,9 +1,8 @@
 // Task: keeps one subscription to the store, for a set of keys that changes with what the node holds.
 
-import { setTimeout as pause } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { type Millis, SECOND } from "#core/time.ts";
-import type { Task } from "#broker/task.ts";
+import { type Task, pause } from "#broker/task.ts";
 import type { CentralStore, Interest } from "#cluster/central-store.ts";
 import { subscribe } from "#cluster/subscribe.ts";
 

@@ -27,6 +27,7 @@ export interface HeartbeatOptions {
 export interface StoredNode {
   readonly entry: Entry;
   readonly record: NodeRecord;
+  readonly isDrained: boolean;
   /** Undefined where the cluster's settings cannot be read: the fence then stays as it is. */
   readonly rules: ReclaimRules | undefined;
   /** Brokers to add to the record's list of clones. */
@@ -56,12 +57,17 @@ export function heartbeat(
   { about, mirror, selfFence, now }: HeartbeatOptions,
 ): Heartbeat {
   let writtenAt = -Infinity;
-  return async ({ entry: { key, revision }, record, rules, clones }) => {
+  return async ({ entry: { key, revision }, record, isDrained, rules, clones }) => {
     const said = about();
     const fence = rules === undefined ? record.fence : fenceOf(rules, said.machine !== undefined);
-    await selfFence.drain(record.drain);
+    await selfFence.drain(isDrained);
     await selfFence.promise(fence);
-    const urgent = { fence, closed: selfFence.closed() ?? "", ...withClones(record, clones) };
+    const urgent = {
+      fence,
+      drain: isDrained,
+      closed: selfFence.closed() ?? "",
+      ...withClones(record, clones),
+    };
     const differs = (part: Partial<NodeRecord>): boolean =>
       JSON.stringify({ ...record, ...part }) !== JSON.stringify(record);
     const age = now() - writtenAt;

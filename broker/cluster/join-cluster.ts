@@ -1,7 +1,7 @@
 // The node's part in its cluster, put together from what the broker has.
 
 import { join } from "node:path";
-import { type Prefix, parsePrefix, singlePrefix } from "#core/address/prefix.ts";
+import { type Prefix, formatPrefix, parsePrefix, singlePrefix } from "#core/address/prefix.ts";
 import type { Mac } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
 import { isCloud } from "#core/platforms.ts";
@@ -28,7 +28,7 @@ import { MEMBER_FILE, readPromises } from "#state/member-file.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
-import { checkMachine } from "./clone-check.ts";
+import { checkMachine, twinError } from "./clone-check.ts";
 import { createFollower } from "./follow-guests.ts";
 import { LeaseMirror } from "./lease-mirror.ts";
 import { type Membership, createMembership } from "./membership.ts";
@@ -81,7 +81,11 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
     differed: (ip, difference) => telemetry.record({ event: "store.differed", ip, ...difference }),
   });
   const memberFile = join(host.config.stateDir, MEMBER_FILE);
-  const selfFence = await openSelfFence({ clock, bootId, memberFile });
+  const withhold = (blocks: readonly Prefix[]): void => {
+    services.ledger.withheld = blocks;
+    mirror.restart();
+  };
+  const selfFence = await openSelfFence({ clock, bootId, memberFile, withhold });
   const { platform, instance } = machineOf(recorded).machine ?? {};
   // An older release promised to stop here too, although no reclaimer can take such a node's blocks.
   if (!isCloud(recorded.platform)) await selfFence.settled(0);
@@ -94,7 +98,8 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
   const cloud = platform && instance ? { instance, ask: () => ownInstance(platform) } : undefined;
   const machine = await checkMachine({ ...own, further: [], uuid: await readMachineUuid(), cloud });
   let { conflict } = await readPromises(memberFile);
-  if (conflict !== undefined) health.warn(CONFLICT, `${STOPPED}: ${conflict}`);
+  if (conflict !== undefined)
+    health.warn(CONFLICT, `${stopped(services.ledger.withheld)}: ${conflict}`);
   const moves = createMoves({
     node,
     leasing: services.leasing,
@@ -140,7 +145,10 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
     isMember() &&
     addressOfGuest(services.ledger, host.pool, mac) === undefined &&
     follower.awaits(mac);
-  services.closeWhen((mac) => {
+  const { message: awaitsOldSession } = twinError(own);
+  services.closeWhen((mac, isRepeat) => {
+    // After a power loss, Cocoon's VMs ask for their addresses while the old session still lives.
+    if (isRepeat === true && selfFence.closed() === awaitsOldSession) return undefined;
     // Sought also when it is known to be on its way: who brought it here may be gone.
     const isAwaited = mac !== undefined && (isSought(mac) || moves.awaits(mac));
     return selfFence.closed() ?? (isAwaited ? "its address is on its way here" : undefined);
@@ -161,14 +169,15 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
       ...usageOf(host),
     }),
     random: Math.random,
-    conflict(error) {
+    conflict(error, blocks = []) {
       if (error !== undefined && error.message !== conflict)
-        telemetry.log.warn(`${STOPPED}: ${inWords(error)}`);
+        telemetry.log.warn(`${stopped(blocks)}: ${inWords(error)}`);
+      if (error?.message !== conflict) membership.touch();
       conflict = error?.message;
       if (error === undefined) health.clear(CONFLICT);
       else
         health.warn(CONFLICT, {
-          what: STOPPED,
+          what: stopped(blocks),
           why: error.message,
           next: error.hint,
           severity: "problem",
@@ -242,7 +251,8 @@ async function ownInstance(platform: string): Promise<string | undefined> {
 
 /** Mostly for the start of the cloud worker on a busy machine. The worker gives up on a silent metadata server within seconds. */
 const METADATA_LIMIT = 45 * SECOND;
-const STOPPED = "this node allocates no new addresses";
+const stopped = (blocks: readonly Prefix[]): string =>
+  `this node allocates no new addresses${blocks.length === 0 ? "" : ` from ${blocks.map(formatPrefix).join(", ")}`}`;
 const CONFLICT = "cluster-conflict";
 const SPACE = "store-space";
 const ABOUT = "cluster";

@@ -24,7 +24,7 @@ import { type Difference, differenceOf } from "./store-difference.ts";
 const WORTHWHILE = 0.25;
 
 export interface LeaseMirrorOptions {
-  readonly ledger: Pick<Ledger, "lease" | "leases">;
+  readonly ledger: Pick<Ledger, "lease" | "leases" | "isWithheld">;
   readonly node: string;
   /**
    * Only its addresses are followed: the ranges of a network's conf have no end that memory would stand, and what the node has
@@ -141,7 +141,8 @@ export class LeaseMirror {
     mirrored: Map<Ip, Mirrored>,
   ): Promise<void> {
     const wanted = ips
-      .filter((ip) => isOfPool(this.#options.pool, ip))
+      // Two nodes with one block would delete each other's records without end.
+      .filter((ip) => isOfPool(this.#options.pool, ip) && !this.#options.ledger.isWithheld(ip))
       .map((ip) => [ip, this.#wanted(ip, epoch, mirrored.get(ip))] as const)
       .filter(([ip, next]) => next?.text !== mirrored.get(ip)?.text);
     if (wanted.length === 0) return;
@@ -208,7 +209,7 @@ export class LeaseMirror {
     // Everything is compared; only what differs is written.
     const all = new Set([...mirrored.keys(), ...Array.from(ledger.leases(), ({ ip }) => ip)]);
     for (const ip of all) {
-      if (!isOfPool(pool, ip)) continue;
+      if (!isOfPool(pool, ip) || ledger.isWithheld(ip)) continue;
       if (!this.#changed.has(ip)) this.#compare(ip, epoch, mirrored);
       this.#changed.add(ip);
     }

@@ -1,9 +1,9 @@
 // What a node runs on one connection to the store. The loops wake on changes, and a slow copy or cloud never delays the control loop.
 
 import { toBrokerError } from "#core/errors.ts";
-import { MINUTE, type Millis, SECOND } from "#core/time.ts";
+import { HOUR, MINUTE, type Millis, SECOND } from "#core/time.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
-import type { Task } from "#broker/task.ts";
+import { type Task, pause } from "#broker/task.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { addressTexts } from "#cluster/read-addresses.ts";
 import type { Member } from "#cluster/registration.ts";
@@ -12,6 +12,7 @@ import { followChanges } from "./follow-changes.ts";
 import type { Follower } from "./follow-guests.ts";
 import { MemberReconciler, type ReconcilerOptions } from "./member-reconciler.ts";
 import type { Moves } from "./moves.ts";
+import { sweepPage } from "./stale-records.ts";
 
 /** Lease changes within this time share a write. */
 const SETTLE: Millis = SECOND;
@@ -21,6 +22,9 @@ const SETTLE_KEYS: Millis = 100;
 const SOON: Millis = 5 * SECOND;
 /** Between two reads when nothing has changed, on average. A field that is deleted in Redis by hand causes no event. */
 const AUDIT: Millis = 5 * MINUTE;
+/** Before each page of a sweep, for each block of the cluster, on average. So all nodes together read about one page in this time. */
+const SWEEP_PACE: Millis = 3 * SECOND;
+const SWEEP_AGAIN: Millis = 24 * HOUR;
 
 export interface LoopOptions extends ReconcilerOptions {
   readonly moves: Pick<Moves, "look">;
@@ -62,6 +66,7 @@ export function createLoops(
     copied = undefined;
     moves.request();
     copy.touch();
+    sweep.touch();
   };
 
   const control: Keeper = createKeeper({
@@ -105,6 +110,8 @@ export function createLoops(
     },
   });
 
+  const sweep = createSweep(central, reconciler, options.random);
+
   const changes = followChanges(central, {
     interest() {
       const { node, subnet, further } = reconciler.holdings();
@@ -138,7 +145,36 @@ export function createLoops(
       return audit();
     },
   });
-  return { reconcileSoon, copySoon: () => copy.touch(), tasks: [control, copy, changes, usage] };
+  return {
+    reconcileSoon,
+    copySoon: () => copy.touch(),
+    tasks: [control, copy, sweep, changes, usage],
+  };
+}
+
+/** After each touch, reads all lease records once, slowly. Records outside every block can be found in no other way. */
+function createSweep(
+  central: CentralStore,
+  reconciler: MemberReconciler,
+  random: () => number,
+): Keeper {
+  return createKeeper({
+    name: "stale records",
+    first: SWEEP_AGAIN,
+    period: SWEEP_AGAIN,
+    // The control loop reports a failing store, and the keeper tries again.
+    trouble: () => undefined,
+    async look(signal) {
+      let after: string | undefined;
+      do {
+        const blocks = reconciler.joined?.member.clusterBlocks ?? 0;
+        await pause(blocks * SWEEP_PACE * 2 * random(), signal);
+        const member = reconciler.joined?.member;
+        if (member === undefined || signal.aborted) return;
+        after = await sweepPage(central, member, reconciler.holdings(), after);
+      } while (after !== undefined);
+    },
+  });
 }
 
 /** Work that reads the store, inside a loop that also wakes for local reasons. */

@@ -20,6 +20,7 @@ import { type MachineVerdict, cloneError, keepCloneProof, twinError } from "./cl
 import {
   type Claimant,
   type Rival,
+  disputedPart,
   fileDisputes,
   findRivals,
   overlapError,
@@ -60,8 +61,8 @@ export interface ReconcilerOptions extends Pick<Newcomer, "node" | "bootId" | "m
   readonly replaced: (error: BrokerError, isSetAside: boolean) => Promise<boolean>;
   /** Why the node is no member; undefined when it is one. */
   readonly trouble: (error: BrokerError | undefined) => void;
-  /** Why the node stopped allocating for another machine; undefined when it allocates again. */
-  readonly conflict?: (error: BrokerError | undefined) => void;
+  /** Why the node stopped allocating for another machine; undefined when it allocates again. Without `blocks`, all stop. */
+  readonly conflict?: (error: BrokerError | undefined, blocks?: readonly Prefix[]) => void;
 }
 
 export interface Joined {
@@ -119,13 +120,13 @@ export class MemberReconciler {
     if (this.#lease?.session.ended.aborted === true) await this.leave();
     const own = await readOwnKeys(central, this.holdings());
     if (own.record?.clones?.includes(this.#broker) === true) await this.#endAsClone();
-    const { entry, record, config: rules } = own;
+    const { entry, record, isDrained, config: rules } = own;
     const current = this.#current;
     if (current && entry && record && isRegistered(own, node, current.joined.member)) {
       const missing = unrecordedBlocks(own, node, record.epoch);
       if (!this.#lostSingles(missing)) {
         const clones = await this.#keepBlocks(current.joined, record.instance, missing);
-        return current.beat({ entry, record, rules, clones });
+        return current.beat({ entry, record, isDrained, rules, clones });
       }
     }
     const refusal = own.hasCluster ? await this.#register(central, own) : noCluster(central.keys);
@@ -183,7 +184,7 @@ export class MemberReconciler {
       if (thrown instanceof BrokerError && REFUSALS.has(thrown.code)) return thrown;
       throw thrown;
     }
-    if (own.record?.epoch === member.epoch) await options.selfFence.drain(own.record.drain);
+    if (own.record?.epoch === member.epoch) await options.selfFence.drain(own.isDrained);
     options.selfFence.joined(() => session.deadline() - seconds * SECOND);
     const superseded = new AbortController();
     this.#current?.end();
@@ -216,10 +217,7 @@ export class MemberReconciler {
       missing.some((one) => containsPrefix(one, block)),
     );
     const rivals = await findRivals(central, claimant, lacking);
-    const {
-      clones,
-      overlaps: [claimed],
-    } = await readDisputes(central, claimant);
+    const { clones, overlaps: claimed } = await readDisputes(central, claimant);
     await this.#dispute(central, claimant, rivals, claimed);
     const free = lacking.filter((block) => rivalsOf(rivals, [block]).length === 0);
     if (free.length > 0)
@@ -245,23 +243,25 @@ export class MemberReconciler {
     throw error;
   }
 
-  /** `claimed`: a block of this member that another node disputes. */
+  /** `claimed`: the blocks of this member that other nodes dispute. */
   async #dispute(
     central: CentralStore,
     claimant: Claimant,
     rivals: readonly Rival[],
-    claimed?: Block,
+    claimed: readonly Block[] = [],
   ): Promise<void> {
     const options = this.#options;
     const opposed = rivals.filter(({ isTwin }) => !isTwin || options.machine !== "original");
     const living = opposed.find(({ isAlive }) => isAlive);
-    const other = living ?? claimed;
+    const other = living ?? claimed[0];
     const error = living?.isTwin === true ? twinError(options) : other && overlapError(other);
     this.#rivals = rivals;
     // An owner that falls silent may still serve. Its conflict ends only with the overlap.
     if (error !== undefined || opposed.length === 0) {
-      options.conflict?.(error);
-      await options.selfFence.conflict(error?.message);
+      const blocks =
+        living?.isTwin === true ? [] : disputedPart(claimant, [...opposed, ...claimed]);
+      options.conflict?.(error, blocks);
+      await options.selfFence.conflict(error?.message, blocks);
     }
     const session = async (): Promise<Session> => (await this.#session(central)).session;
     this.#filed = await fileDisputes(central, claimant, {

@@ -1,9 +1,8 @@
 // Task: runs the membership control loop and the store copy of the leases, over any number of connections. No request waits for it.
 
-import { setTimeout as pause } from "node:timers/promises";
 import { BrokerError, asError, inWords, toBrokerError } from "#core/errors.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
-import { type Task, runTasks } from "#broker/task.ts";
+import { type Task, pause, runTasks } from "#broker/task.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { type LoopOptions, type Loops, createLoops } from "./member-loops.ts";
 import { type Joined, MemberReconciler } from "./member-reconciler.ts";

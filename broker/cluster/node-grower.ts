@@ -29,7 +29,7 @@ export interface GrowingNode {
   readonly served: { readonly recorded: PoolFile };
   readonly pool: Pool;
   readonly services: {
-    readonly ledger: Pick<Ledger, "space">;
+    readonly ledger: Pick<Ledger, "space" | "withheld">;
     onCommit(action: (changes: readonly Change[]) => void): void;
   };
   readonly health: Health;
@@ -45,7 +45,10 @@ export function nodeGrower(
 ): Grower | undefined {
   const { config, served, pool, services, health, telemetry } = node;
   const given = { pool, space: services.ledger.space };
-  const closed = () => membership?.view().closed;
+  const closed = () =>
+    services.ledger.withheld.length > 0
+      ? "a block overlaps another node's"
+      : membership?.view().closed;
   const supply =
     capabilitiesOf(served.recorded.platform).growth === "interfaces"
       ? interfaces(node, given, closed)

@@ -11,6 +11,7 @@ import {
   type SessionRecord,
   readBlock,
   readClusterConfig,
+  readDrain,
   readNode,
   readSession,
 } from "#cluster/records.ts";
@@ -31,6 +32,8 @@ export interface OwnKeys {
   readonly config: ClusterConfig | undefined;
   readonly entry: Entry | undefined;
   readonly record: NodeRecord | undefined;
+  /** By the flag in its record, or by the operator's key. */
+  readonly isDrained: boolean;
   readonly session: (SessionRecord & { readonly revision: Revision }) | undefined;
   readonly subnet: string | undefined;
   /** The subnet first, then the further blocks. */
@@ -42,6 +45,7 @@ export const ownKeyNames = (keys: Keys, { node, subnet, further }: Holdings): re
   keys.nodes(node),
   keys.sessions(node),
   keys.subnets(node),
+  keys.drain(node),
   ...[subnet, ...further].map((prefix) => keys.block(prefix)),
 ];
 
@@ -54,13 +58,19 @@ export function valueIn<Value>(
 }
 
 export async function readOwnKeys({ store, keys }: CentralStore, held: Holdings): Promise<OwnKeys> {
-  const [config, entry, session, subnet, ...blocks] = await store.get(ownKeyNames(keys, held));
+  const [config, entry, session, subnet, drain, ...blocks] = await store.get(
+    ownKeyNames(keys, held),
+  );
+  const record = valueIn(entry, readNode);
   const living = valueIn(session, readSession);
   return {
     hasCluster: config !== undefined,
     config: valueIn(config, readClusterConfig),
     entry,
-    record: valueIn(entry, readNode),
+    record,
+    isDrained:
+      record !== undefined &&
+      (record.drain || valueIn(drain, readDrain)?.instance === record.instance),
     session: session && living && { ...living, revision: session.revision },
     subnet: subnet?.value,
     blocks: [held.subnet, ...held.further].map((prefix, index) => ({

@@ -1,6 +1,7 @@
 // Whether the node may give anything new away. Where dead nodes' subnets go to others by themselves, a node that is cut off stops in
 // time: nobody may get an address here that somebody else is about to have.
 
+import { type Prefix, formatPrefix, parsePrefix } from "#core/address/prefix.ts";
 import { SECOND, type Millis } from "#core/time.ts";
 import type { Clock, Closed } from "#core/ports.ts";
 import { type KeptFence, keepPromises, readPromises } from "#state/member-file.ts";
@@ -13,6 +14,8 @@ export interface SelfFenceOptions {
   readonly bootId: string;
   /** Where the promise outlives the process. */
   readonly memberFile: string;
+  /** Receives the blocks from which nothing may be allocated while the other blocks serve. */
+  readonly withhold?: (blocks: readonly Prefix[]) => void;
 }
 
 export interface SelfFence {
@@ -30,8 +33,8 @@ export interface SelfFence {
    * the subnet is not set aside for it.
    */
   lost(reason: string, isSetAside: boolean): Promise<boolean>;
-  /** Another living machine holds some of its addresses, or no longer does. Holds over a restart. */
-  conflict(reason: string | undefined): Promise<void>;
+  /** Another living machine holds some of its addresses, or no longer does. Holds over a restart. With `blocks`, only those stop. */
+  conflict(reason: string | undefined, blocks?: readonly Prefix[]): Promise<void>;
   /** An operator empties the node, or does not any more. */
   drain(isDrained: boolean): Promise<void>;
   /** Stops after so many seconds without the store, 0: never. Where the two differ the earlier one holds until {@link settled}. */
@@ -49,7 +52,8 @@ export async function openSelfFence(options: SelfFenceOptions): Promise<SelfFenc
   let certain = (): Millis => known;
   let kept = before;
   let lost = promised.over;
-  let { conflict } = promised;
+  let { conflict, disputed = [] } = promised;
+  options.withhold?.(disputed.flatMap((block) => parsePrefix(block) ?? []));
   let isDrained = promised.drained === true;
 
   async function keep(next: number): Promise<void> {
@@ -65,7 +69,7 @@ export async function openSelfFence(options: SelfFenceOptions): Promise<SelfFenc
   return {
     closed() {
       if (lost !== undefined) return lost;
-      if (conflict !== undefined) return conflict;
+      if (conflict !== undefined && disputed.length === 0) return conflict;
       if (isDrained) return "the node is being drained";
       if (seconds === 0 || clock.boottime() < certain() + seconds * SECOND) return undefined;
       return `the cluster has not heard of this node for ${seconds} s and may give its subnet to another`;
@@ -83,10 +87,12 @@ export async function openSelfFence(options: SelfFenceOptions): Promise<SelfFenc
       await keepPromises(memberFile, { over: reason });
       return true;
     },
-    async conflict(reason) {
-      const isNew = reason !== conflict;
-      conflict = reason;
-      if (isNew) await keepPromises(memberFile, { conflict });
+    async conflict(reason, blocks = []) {
+      const texts = blocks.map(formatPrefix);
+      if (reason === conflict && texts.join() === disputed.join()) return;
+      [conflict, disputed] = [reason, texts];
+      options.withhold?.(blocks);
+      await keepPromises(memberFile, { conflict, disputed });
     },
     async drain(wanted) {
       const isNew = wanted !== isDrained;

@@ -13,7 +13,7 @@ import type { Block } from "#core/cluster/membership.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { readWithin } from "#cluster/read-addresses.ts";
-import { type ClusterConfig, readClusterConfig } from "#cluster/records.ts";
+import { type ClusterConfig, readClusterConfig, readBlock } from "#cluster/records.ts";
 import { awaitRecovery } from "#cluster/recovery.ts";
 import {
   type KnownBlock,
@@ -168,8 +168,23 @@ export async function markLeaving(
   blocks: readonly Prefix[],
 ): Promise<void> {
   const value = JSON.stringify({ node: member.node, epoch: member.epoch, leaving: true });
-  const changes = blocks.map((prefix) => ({ key: keys.block(prefix), value }));
-  await change({ store }, member, changes);
+  const own = await withoutOthers({ store, keys }, member, blocks);
+  const changes = own.map((prefix) => ({ key: keys.block(prefix), value }));
+  if (changes.length > 0) await change({ store }, member, changes);
+}
+
+/** After an overlap, the store may record one of these blocks for another node. That record must stay. */
+async function withoutOthers(
+  { store, keys }: Pick<CentralStore, "store" | "keys">,
+  { node }: NamedMember,
+  blocks: readonly Prefix[],
+): Promise<readonly Prefix[]> {
+  const found =
+    blocks.length === 0 ? [] : await store.get(blocks.map((block) => keys.block(block)));
+  return blocks.filter((_, index) => {
+    const read = readBlock(found[index]?.value ?? "");
+    return "fault" in read || read.value.node === node;
+  });
 }
 
 /** Others may have them: what was known of their addresses goes first. */
@@ -178,10 +193,11 @@ export async function freeBlocks(
   member: NamedMember,
   blocks: readonly Prefix[],
 ): Promise<void> {
-  const addresses = await readWithin(central, blocks);
+  const own = await withoutOthers(central, member, blocks);
+  const addresses = await readWithin(central, own);
   const gone = [
     ...addresses.map(({ key }) => key),
-    ...blocks.map((prefix) => central.keys.block(prefix)),
+    ...own.map((prefix) => central.keys.block(prefix)),
   ];
   for (let first = 0; first < gone.length; first += MAX_OPERATIONS)
     await change(

@@ -47,7 +47,10 @@ test("node drain asks the node and waits until it says so and is empty; --undo t
   await cluster.put("/cocoon-net/nodes/a", { ...(await stored("nodes/a")), closed: "drained" });
   expect((await run("node show a")).out).toMatch(/in use +1 addresses[^]*addresses +no: drained/);
   await cluster.put("/cocoon-net/pool/10.1.100.7");
-  expect(await drained).toMatchObject({ code: 0, err: expect.stringContaining("done: nobody") });
+  expect(await drained).toMatchObject({
+    code: 0,
+    err: expect.stringContaining("done: a is drained"),
+  });
   expect(await run("node drain a --undo")).toMatchObject({ code: 0 });
   expect(await stored("nodes/a")).toMatchObject({ drain: false });
   expect(await run("node drain b")).toMatchObject({ code: 4 });

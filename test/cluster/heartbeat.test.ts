@@ -32,7 +32,7 @@ test("it writes at once, five seconds after that when something changed, and nev
       node: "one",
       further: [],
     });
-    return write({ entry: entry!, record: record!, rules: config, clones: [] });
+    return write({ entry: entry!, record: record!, isDrained: false, rules: config, clones: [] });
   };
   const told = async () => {
     const [entry] = await store.get([keys.nodes("one")]);

@@ -4,11 +4,7 @@ import { describe, expect, test } from "vitest";
 import { toBrokerError } from "#core/errors.ts";
 import { deleteLease } from "#core/ledger/record.ts";
 import { forgetNode, planForgetting } from "#cluster/forget-node.ts";
-import type { CloudHands } from "#cluster/reclaim/cloud-hands.ts";
-import { freeByHand } from "#cluster/reclaim/free-by-hand.ts";
-import { readReclaim } from "#cluster/reclaim/reclaim-view.ts";
 import { newStep } from "#cluster/reclaim/saga-record.ts";
-import { Transitions } from "#cluster/reclaim/transitions.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { put, surely } from "#test/kit/central-client.ts";
 import {
@@ -23,7 +19,6 @@ import {
   begin,
   expectGuestOn,
   isOnItsWayTo,
-  leaveOnItsWay,
   ledgerOf,
   strand,
 } from "#test/kit/moving-guest.ts";
@@ -115,45 +110,6 @@ test("an address whose node was forgotten comes home, and its guest finds it the
   expect(one?.pool().ips).toContain(ADDRESS);
   expect(one?.ledger.lease(ADDRESS)).toMatchObject({ state: "leased", mac: GUEST });
 });
-
-test.each(["by hand", "by the reclaimer"])(
-  "a node that is freed %s during a move leaves nothing on another machine",
-  async (how) => {
-    await using world = await begin();
-    await world.move(ADDRESS, TWO);
-    await leaveOnItsWay(world, ONE);
-    await world.nodes[0]?.kill();
-    await world.nodes[0]?.joined.session.close();
-    const saga = { ...newStep("resting"), epoch: 1, fence: 0, machine: {} };
-    await put(world.store, world.keys.reclaim(ONE), JSON.stringify(saga));
-    const { signal } = new AbortController();
-    const free = async (hands: CloudHands) =>
-      how === "by hand"
-        ? freeByHand({
-            central: world,
-            hands,
-            leaving: await planForgetting(world, ONE),
-            machine: undefined,
-            progress: (_, work) => work(),
-            signal,
-          })
-        : new Transitions(world, []).free(
-            ONE,
-            (await readReclaim(world)).sagas.get(ONE)!,
-            hands,
-            signal,
-          );
-    const isTaken = async () =>
-      (await world.store.get([world.keys.block(SUBNET)]))[0] !== undefined;
-
-    await expect(free({ ...world.hands, take: async () => undefined })).rejects.toThrow(
-      `still attached to ${TWO}`,
-    );
-    expect(await isTaken()).toBe(true);
-    await free(world.hands);
-    expect([await isTaken(), world.holders(ADDRESS).routed]).toEqual([false, []]);
-  },
-);
 
 test("an address that its guest gave back elsewhere is free when it comes home", async () => {
   await using world = await begin();

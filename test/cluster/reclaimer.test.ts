@@ -51,26 +51,6 @@ test("a node whose machine is off loses its part in the cloud, then its block, w
   expect(await joinAs(world, { node: "dead" })).toMatchObject({ epoch: 2, subnet: block?.prefix });
 });
 
-test("instances that were recreated under one name are reclaimed, and the living one is left alone", async () => {
-  await using world = await startWorld();
-  const machineOf = (instance: string) => ({ fence: 5, machine: { platform: "gke", instance } });
-  for (const instance of ["first", "second"])
-    await (await joinAs(world, { node: "again", about: machineOf(instance) })).session.close();
-  const { subnet } = await joinAs(world, { node: "again", about: machineOf("third") });
-  const asked = new Set<string | undefined>();
-  world.hands.look = async ({ machine }) => {
-    asked.add(machine["instance"]);
-    return { state: "absent", holds: [] };
-  };
-  await using reclaimer = world.reclaimer("one");
-  await expect.poll(() => reclaimer.steps()).toEqual([...STEPS, ...STEPS]);
-  expect(asked).toEqual(new Set(["first", "second"]));
-  const { nodes } = await readNodes(world);
-  expect(nodes.filter(({ node }) => node === "again")).toMatchObject([
-    { epoch: 3, status: "Ready", blocks: [subnet] },
-  ]);
-});
-
 test("a machine that runs loses nothing, and a person is told once", async () => {
   await using world = await startWorld(19);
   await world.die("cut-off", "running");

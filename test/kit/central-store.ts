@@ -3,6 +3,7 @@
 import { join } from "node:path";
 import { Keys } from "#cluster/keys.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
+import { openCentralStore } from "#cluster/open-store.ts";
 import { openEmbeddedStore } from "#cluster/stores/embedded/embedded-store.ts";
 import { systemClock } from "#service/system-clock.ts";
 import { temporaryFolder } from "./temporary-folder.ts";
@@ -14,15 +15,26 @@ export interface TestCluster extends CentralStore, AsyncDisposable {
 
 export const CONFIG = { id: "c1", parentCIDRs: ["10.1.0.0/16"], prefixLength: 24 };
 
-/** With `config` in its place; "none": nobody made a cluster there yet. */
-export async function testCluster(config: object | "none" = CONFIG): Promise<TestCluster> {
+/** With `config` in its place; "none": nobody made a cluster there yet. Without `address` the store is embedded. */
+export async function testCluster(
+  config: object | "none" = CONFIG,
+  address?: string,
+): Promise<TestCluster> {
   await using undo = new AsyncDisposableStack();
   const { path } = undo.use(await temporaryFolder());
   const keys = new Keys("/cocoon-net");
   const trouble = (error: unknown): never => {
     throw error;
   };
-  const open = async () => {
+  const open = async (): Promise<CentralStore> => {
+    if (address !== undefined) {
+      const central = await openCentralStore(address, {
+        clock: systemClock,
+        trouble: () => undefined,
+      });
+      cleanUp.use(central.store);
+      return central;
+    }
     const store = await openEmbeddedStore(
       { path: join(path, "store") },
       { clock: systemClock, trouble },
@@ -35,7 +47,7 @@ export async function testCluster(config: object | "none" = CONFIG): Promise<Tes
     await first.store.transaction({
       id: "config",
       conditions: [],
-      changes: [{ key: keys.config, value: JSON.stringify(config) }],
+      changes: [{ key: first.keys.config, value: JSON.stringify(config) }],
     });
   return { ...first, another: open, [Symbol.asyncDispose]: () => cleanUp.disposeAsync() };
 }

@@ -17,8 +17,8 @@ export const SUBNET = prefixOf(ADDRESS, 24);
 export const GUEST = mac(1);
 export const UNTIL = Date.now() + HOUR;
 
-export async function begin(): Promise<MovingWorld> {
-  const world = await movingWorld();
+export async function begin(store?: string): Promise<MovingWorld> {
+  const world = await movingWorld(3, {}, store);
   const [first] = world.nodes;
   if (first === undefined) throw new Error("no node");
   world.guest(first, ADDRESS, GUEST, UNTIL);

@@ -35,9 +35,13 @@ export interface MovingWorld extends TestCluster {
 const nameOf = (number: number): string => `gke-demo-pool-${number}`;
 
 /** Node number N has 10.1.N.2 and 10.1.N.3, each an alias range of its own. */
-export async function movingWorld(count = 3, options: Partial<Options> = {}): Promise<MovingWorld> {
+export async function movingWorld(
+  count = 3,
+  options: Partial<Options> = {},
+  store?: string,
+): Promise<MovingWorld> {
   await using undo = new AsyncDisposableStack();
-  const cluster = undo.use(await testCluster({ ...CONFIG, platform: "gke" }));
+  const cluster = undo.use(await testCluster({ ...CONFIG, platform: "gke" }, store));
   const base = gkeScenario();
   const [subnetwork] = base.subnetworks;
   if (subnetwork === undefined) throw new Error("a scenario without a subnetwork");

@@ -29,8 +29,11 @@ export interface Reclaiming extends AsyncDisposable {
   steps(): readonly string[];
 }
 
-export async function reclaimWorld(rules: object = {}): Promise<ReclaimWorld> {
-  const cluster = await testCluster({ ...CONFIG, reclaim: "automatic", thresholds, ...rules });
+export async function reclaimWorld(rules: object = {}, address?: string): Promise<ReclaimWorld> {
+  const cluster = await testCluster(
+    { ...CONFIG, reclaim: "automatic", thresholds, ...rules },
+    address,
+  );
   const machines = new Map<string, MachineState>();
   const taken: string[] = [];
   const hands: ReclaimWorld["hands"] = {

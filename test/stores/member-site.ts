@@ -2,7 +2,7 @@
 
 import { cp, mkdir } from "node:fs/promises";
 import { join } from "node:path";
-import { parsePrefix } from "#core/address/prefix.ts";
+import { formatPrefix, parsePrefix } from "#core/address/prefix.ts";
 import { inWords } from "#core/errors.ts";
 import { type CloneCheckOptions, checkMachine } from "#broker/cluster/clone-check.ts";
 import { openSelfFence } from "#broker/cluster/self-fence.ts";
@@ -59,7 +59,13 @@ export async function memberSite(address: string, config: object = CONFIG) {
       await mkdir(join(path, disk), { recursive: true });
       const memberFile = fileOf(disk);
       const further = (options.further ?? []).map(prefix);
-      const selfFence = await openSelfFence({ clock: systemClock, bootId, memberFile });
+      let withheld: readonly string[] = [];
+      const selfFence = await openSelfFence({
+        clock: systemClock,
+        bootId,
+        memberFile,
+        withhold: (blocks) => void (withheld = blocks.map(formatPrefix)),
+      });
       const machine = await checkMachine({
         node,
         subnet: prefix(block),
@@ -81,6 +87,7 @@ export async function memberSite(address: string, config: object = CONFIG) {
       return {
         ...member,
         closed: () => selfFence.closed(),
+        withheld: () => withheld,
         alerts,
         alert: () => alerts.at(-1),
         stop: () => member[Symbol.asyncDispose](),

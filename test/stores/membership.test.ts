@@ -63,12 +63,12 @@ describe.concurrent.each([
   });
 
   test.for([
-    ["its subnet", BLOCK, ["cidrs", "subnets", "nodes"]],
-    ["its subnet, with its record intact", BLOCK, ["cidrs"]],
-    ["a part of a further block", "10.1.9.0/25", ["cidrs"]],
+    ["its subnet", BLOCK, ["cidrs", "subnets", "nodes"], BLOCK],
+    ["its subnet, with its record intact", BLOCK, ["cidrs"], BLOCK],
+    ["a part of a further block", "10.1.9.0/25", ["cidrs"], FURTHER],
   ] as const)(
-    "when another node got %s, both stop until one leaves",
-    async ([, taken, lost], { expect }) => {
+    "when another node got %s, both stop allocating from that block until one leaves",
+    async ([, taken, lost, disputed], { expect }) => {
       await using site = await begin();
       const before = await site.start("one", BLOCK, { further: [FURTHER] });
       await before.member(1);
@@ -83,16 +83,17 @@ describe.concurrent.each([
           expect.stringContaining("machine, two"),
           expect.stringContaining("machine, one"),
         ]);
-      expect([one.closed(), two.closed()]).not.toContain(undefined);
+      expect([one.closed(), one.withheld()]).toEqual([undefined, [disputed]]);
+      expect(two.closed()).toContain("overlaps");
 
       await one.stop();
       await expect.poll(() => [two.closed(), two.alert()]).toEqual([undefined, undefined]);
       await two.stop();
       const again = await site.start("one", BLOCK, { further: [FURTHER] });
       await expect.poll(() => site.names("guards/disputes")).toHaveLength(1);
-      expect(again.closed()).toContain("overlaps");
+      expect(again.withheld()).toEqual([disputed]);
       await site.run("node forget two --confirm-powered-off");
-      await expect.poll(() => again.closed()).toBeUndefined();
+      await expect.poll(() => [again.closed(), again.withheld()]).toEqual([undefined, []]);
       await expect.poll(() => site.names("guards/disputes")).toEqual([]);
     },
   );
@@ -195,6 +196,10 @@ describe.concurrent.each([
     expect(node.closed()).toContain("drained");
     await node.member(1);
     expect((await readNodes(site.central)).nodes).toMatchObject([{ status: "Draining" }]);
+    const record = async () => (await readNodes(site.central)).nodes[0]?.record;
+    await site.put(site.keys.nodes("one"), { ...(await record()), drain: false });
+    await expect.poll(record).toMatchObject({ drain: true });
+    expect(node.closed()).toContain("drained");
     await site.run("node drain one --undo");
     await expect.poll(() => node.closed()).toBeUndefined();
   });
@@ -214,11 +219,13 @@ describe.concurrent.each([
   }) => {
     await using site = await begin();
     await site.lease("10.1.7.200", "one");
+    await site.lease("10.1.99.1", "one");
+    await site.lease("10.1.99.2", "two");
     await site.lease("10.1.7.201", "earlier");
     await site.lease("10.1.7.202", "two");
     await site.put(site.keys.block(prefix("10.1.7.202/32")), { node: "two", epoch: 1 });
     await site.start("one", BLOCK, { member: { pool: wholeOf(prefix("10.1.7.0/25")) } });
-    await expect.poll(() => site.names("pool")).toEqual(["pool/10.1.7.202"]);
+    await expect.poll(() => site.names("pool")).toEqual(["pool/10.1.7.202", "pool/10.1.99.2"]);
   });
 
   test("a reclaimer that waits for the leader's place writes nothing", async ({ expect }) => {

@@ -2,6 +2,7 @@
 
 import { writeFile } from "node:fs/promises";
 import { expect, test } from "vitest";
+import { setDrain } from "#cluster/drain-node.ts";
 import { readReclaim } from "#cluster/reclaim/reclaim-view.ts";
 import { runHere } from "#test/cli/run-here.ts";
 import { startEtcd } from "#test/kit/etcd-server.ts";
@@ -47,6 +48,11 @@ test.concurrent("etcd", async () => {
   );
   await expect(node.put("/config", {})).rejects.toMatchObject(REFUSED);
   await expectReader(as("reader"));
+
+  await setDrain(node.central, "node-7", true);
+  await setDrain(node.central, "node-7", false);
+  await setDrain(operator.central, "node-7", true);
+  await expect(setDrain(node.central, "node-7", false)).rejects.toMatchObject(REFUSED);
 
   const reclaim = (verb: string, user: string) => runHere(["reclaim", verb, "--store", as(user)]);
   const suspended = async () => (await readReclaim(operator.central)).brake.suspended;

@@ -5,6 +5,7 @@ import { ipFromNumber } from "#core/address/address.ts";
 import { parsePrefix, prefixLast } from "#core/address/prefix.ts";
 import { SECOND } from "#core/time.ts";
 import { setDrain } from "#cluster/drain-node.ts";
+import { forgetNode, planForgetting } from "#cluster/forget-node.ts";
 import { seeAddress } from "#cluster/moves/move-view.ts";
 import { moveBetween } from "#cluster/moves/new-move.ts";
 import { readAll } from "#cluster/read-all.ts";
@@ -15,7 +16,7 @@ import { type KeyChange, MAX_OPERATIONS } from "#cluster/store.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
 import type { Everyday, Step } from "./plan.ts";
 import { leasesOf, statusOf } from "./peace.ts";
-import type { Node, World } from "./world.ts";
+import { type Node, type World, thresholds } from "./world.ts";
 
 /** Counted, not timed: a busy machine may stand still. Together they are far less than a node's periodic audit. */
 const [MOST_LOOKS, LOOK_EVERY] = [240, 250];
@@ -187,17 +188,56 @@ export const everyday: Record<Everyday, (step: Step, world: World) => Verdict> =
       { key: keys.sessions("rival"), value: JSON.stringify({ instance: "rival", bootId: "boot" }) },
     ];
     await edit(world, rival);
+    // A node with further blocks stays open, and reports the block.
+    const isStopped = async () =>
+      /allocates no new addresses.*in use on another machine/.test(
+        JSON.stringify(await statusOf(node.machine)),
+      );
     const isDisputed = async () =>
-      (await isClosed(node, "overlaps")) &&
-      view.keys().some((key) => key.startsWith(keys.disputes("rival")));
+      (await isStopped()) && view.keys().some((key) => key.startsWith(keys.disputes("rival")));
     const fault = await unless(isDisputed, "the node allocates from another node's block");
     await edit(
       world,
       rival.map(({ key }) => ({ key })),
     );
-    return (
-      fault ?? unless(async () => !(await isClosed(node, "overlaps")), "the node stays closed")
-    );
+    return fault ?? unless(async () => !(await isStopped()), "the node stays closed");
+  },
+
+  /** The record names a project that the reclaimers cannot see, so the cloud answers 404 for a machine that runs. */
+  async "instance not listed"(step, world) {
+    const { central, view } = world.observer;
+    const { name, machine } = nodeOf(step, world);
+    const key = central.keys.nodes(name);
+    const doubts = () =>
+      world.machines.flatMap((one) => one.logs().match(/cannot confirm that/g) ?? []).length;
+    const before = doubts();
+    await machine.kill();
+    const record = JSON.parse(view.get(key)!.value);
+    record.machine.project = "unseen-project";
+    await edit(world, [{ key, value: JSON.stringify(record) }]);
+    const isGivenUp = () => view.has(central.keys.reclaim(name));
+    const fault = await unless(() => isGivenUp() || doubts() > before, "no reclaimer reports it");
+    if (isGivenUp()) return "it counts as gone";
+    await machine.start();
+    return fault;
+  },
+
+  async "local node cut off"(_, world) {
+    const { central, view } = world.observer;
+    const machine = world.random.pick(world.spares);
+    await world.adoptLocal("local", machine);
+    const isAlive = () => view.has(central.keys.sessions("local"));
+    if (await unless(isAlive, "silent")) return "it does not register";
+    await delay(SECOND);
+    await machine.plug("down");
+    await delay(2 * thresholds.fence * SECOND);
+    const closed = (await statusOf(machine)).cluster?.closed;
+    await machine.kill();
+    await machine.plug("up");
+    const fault = await unless(() => !isAlive(), "its session stays");
+    if (!view.has(central.keys.subnets("local"))) return "it was reclaimed";
+    await forgetNode(central, await planForgetting(central, "local"));
+    return closed ?? fault;
   },
 };
 

@@ -35,6 +35,8 @@ const EVERYDAY = [
   "forgotten during a move",
   "record outside a pool",
   "block given twice",
+  "instance not listed",
+  "local node cut off",
 ] as const;
 export type Everyday = (typeof EVERYDAY)[number];
 export const isEveryday = (kind: string): kind is Everyday => EVERYDAY.some((one) => one === kind);

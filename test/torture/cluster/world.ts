@@ -21,7 +21,7 @@ export const NODES = 6;
 const MACHINES = 1.5;
 const MEMBERS = 3;
 /** Seconds in the place of minutes. */
-const thresholds = { session: 2, alert: 0, giveUp: 1, fence: 3, reuse: 0, reuseAtMost: 1 };
+export const thresholds = { session: 2, alert: 0, giveUp: 1, fence: 3, reuse: 0, reuseAtMost: 1 };
 /** Room for nodes that grow, and for machines that take a lost one's place while its block is still set aside. */
 const CONFIG = { parentCIDRs: [PARENT], prefixLength: 27, platform: "gke" };
 /** A place may be being freed already, or be none that can be taken over: then a new machine begins without it. */
@@ -176,6 +176,17 @@ export class World implements AsyncDisposable {
     await machine.start();
     const about = { history: this.history, random: this.random, prefix: "02:00:ff:ff" };
     this.guests.set(machine, new Guests(life, machine, about));
+  }
+
+  /** A spare machine joins on platform local, without guests. */
+  async adoptLocal(name: string, machine: Machine): Promise<void> {
+    this.guests.get(machine)?.[Symbol.dispose]();
+    this.guests.delete(machine);
+    await machine.plug("up");
+    await machine.wipe(name);
+    const { code, stderr } = await machine.run("adopt", "--platform", "local", "--pool-size", "20");
+    if (code !== 0) throw new Error(`${name} cannot be set up: ${stderr}`);
+    await machine.start();
   }
 
   /** Whether guests ask for anything. */

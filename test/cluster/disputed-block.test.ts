@@ -1,0 +1,73 @@
+// What a node still answers while another machine claims some or all of its addresses.
+
+import { expect, test } from "vitest";
+import { type Ip, ip } from "#core/address/address.ts";
+import { parsePrefix } from "#core/address/prefix.ts";
+import type { Closed } from "#core/ports.ts";
+import { nodePool } from "#core/space/pool.ts";
+import { createContainers } from "#broker/leasing/container-leases.ts";
+import { freeBlocks, markLeaving } from "#cluster/growth/further-blocks.ts";
+import { readBlocks } from "#cluster/registration.ts";
+import { testCluster } from "#test/kit/central-store.ts";
+import { joinAs } from "#test/kit/join-as.ts";
+import { BOOT, container, mac, stamp } from "#test/core/lease-fixtures.ts";
+import { servicesOn } from "#test/kit/services-on.ts";
+
+const subnet = parsePrefix("10.9.0.0/29")!;
+const further = { subnet: parsePrefix("10.9.1.0/30")!, gateway: ip("10.9.1.1") };
+const pool = nodePool({ subnet, gateway: ip("10.9.0.1"), blocks: [further] });
+
+function startNode(closed: Closed = () => undefined) {
+  const { leasing, ledger, guests } = servicesOn({ pool });
+  const containers = createContainers({ leasing, closed, routeStands: async () => true });
+  async function add(id: string, ...requested: Ip[]) {
+    const attachment = { netns: `/run/netns/${id}`, stamp: stamp(1, BOOT) };
+    const outcome = await containers.attach({
+      owner: container(id),
+      attachment,
+      pool,
+      requested,
+      strict: false,
+    });
+    return outcome.kind === "refused" ? outcome.error.code : outcome.leases[0]?.ip;
+  }
+  const bind = async (last: number, address: string) =>
+    (await guests.bind({ mac: mac(last), ip: ip(address), mode: "init-reboot", seconds: 60 })).kind;
+  return { ledger, guests, add, bind };
+}
+
+test("a disputed block keeps its leases and makes no new one, while the other block serves", async () => {
+  const { ledger, guests, add, bind } = startNode();
+  await add("old");
+  await bind(1, "10.9.0.3");
+  await bind(2, "10.9.0.4");
+  await guests.release({ mac: mac(2), ip: ip("10.9.0.4") });
+  ledger.withheld = [subnet];
+  expect([await add("old"), await bind(1, "10.9.0.3")]).toEqual(["10.9.0.2", "bound"]);
+  expect([await add("new"), await add("next")]).toEqual(["10.9.1.2", "pool-exhausted"]);
+  expect(await add("named", ip("10.9.0.5"))).toBe("address-unavailable");
+  expect(await bind(3, "10.9.0.5")).toBe("refused");
+  expect(guests.offer({ mac: mac(2) })).toEqual({ kind: "exhausted" });
+  ledger.withheld = [];
+  expect(await add("next")).toBe("10.9.0.5");
+});
+
+test("a node that waits for its old session answers an ADD only with the address that the interface holds", async () => {
+  let isWaiting = false;
+  const { add } = startNode((_, isRepeat) => (isWaiting && !isRepeat ? "waiting" : undefined));
+  await add("vm");
+  isWaiting = true;
+  expect(await add("vm")).toBe("10.9.0.2");
+  await expect(add("vm", ip("10.9.0.5"))).rejects.toThrow("waiting");
+  await expect(add("new")).rejects.toThrow("waiting");
+});
+
+test("a node that releases a disputed block leaves it with its recorded owner", async () => {
+  await using cluster = await testCluster();
+  const one = { ...(await joinAs(cluster, { node: "one" })), node: "one" };
+  const two = await joinAs(cluster, { node: "two" });
+  const before = await readBlocks(cluster.store, cluster.keys);
+  await markLeaving(cluster, one, [two.subnet]);
+  await freeBlocks(cluster, one, [two.subnet]);
+  expect(await readBlocks(cluster.store, cluster.keys)).toEqual(before);
+});
