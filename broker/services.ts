@@ -73,7 +73,7 @@ export function createServices(options: ServicesOptions): Services {
   let disagreement: () => void = () => undefined;
   const committed: CommitListener[] = [];
   let whyClosed: Closed = () => undefined;
-  const closed: Closed = (mac) => whyClosed(mac);
+  const closed: Closed = (mac, isRepeat) => whyClosed(mac, isRepeat);
   const trouble: ReportTrouble = (about, error) => {
     const what = troubleText(about);
     if (error === undefined) {

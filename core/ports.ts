@@ -109,9 +109,9 @@ export interface Inspection {
 
 /**
  * Why the node gives no address to anybody who does not have it yet, or not to this guest; undefined while it does. Whoever has one
- * keeps it.
+ * keeps it. `isRepeat`: an ADD asks for the addresses that its interface holds.
  */
-export type Closed = (guest?: Mac) => string | undefined;
+export type Closed = (guest?: Mac, isRepeat?: boolean) => string | undefined;
 
 export interface Clock {
   now(): Millis;

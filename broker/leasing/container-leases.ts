@@ -4,7 +4,7 @@ import type { Ip } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { Closed } from "#core/ports.ts";
 import { availableIn } from "#core/decide/capacity.ts";
-import { decideAttach, type AttachOutcome, type AttachRequest } from "#core/decide/attach.ts";
+import { decideAttach, fits, type AttachOutcome, type AttachRequest } from "#core/decide/attach.ts";
 import {
   type CollectRequest,
   type DetachRequest,
@@ -27,8 +27,8 @@ export interface ContainersOptions {
 
 export function createContainers({ leasing, vms, closed, routeStands }: ContainersOptions) {
   const { ledger } = leasing;
-  const refuseWhenClosed = (): void => {
-    const reason = closed();
+  const refuseWhenClosed = (isRepeat: boolean): void => {
+    const reason = closed(undefined, isRepeat);
     if (reason === undefined) return;
     throw new BrokerError("not-ready", `no address is given here: ${reason}`, {
       hint: "send the pod to another node; cocoon-net status shows this node's state",
@@ -36,7 +36,8 @@ export function createContainers({ leasing, vms, closed, routeStands }: Containe
   };
   return {
     async attach(request: AttachRequest): Promise<AttachOutcome> {
-      refuseWhenClosed();
+      const held = ledger.heldByContainer(request.owner);
+      refuseWhenClosed(fits(held, request));
       const identifying = vms?.identifyAttachment(request);
       const identified = identifying === undefined ? request : await identifying;
       const add = (): Promise<AttachOutcome> =>
@@ -49,7 +50,9 @@ export function createContainers({ leasing, vms, closed, routeStands }: Containe
       )
         outcome = await add();
       // The process may have stood still meanwhile. The runtime sends a DEL for what failed.
-      refuseWhenClosed();
+      refuseWhenClosed(
+        outcome.kind === "attached" && outcome.leases.every(({ ip }, set) => ip === held[set]?.ip),
+      );
       return outcome;
     },
     confirm: ({

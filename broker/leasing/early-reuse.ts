@@ -67,7 +67,12 @@ export class EarlyReuse {
     const { ledger } = this.#leasing;
     for (const mac of this.ports.departed())
       for (const lease of ledger.heldByGuest(mac))
-        if (isReusable(ledger, lease) && isAllocatable(ranges, lease.ip)) return lease;
+        if (
+          isReusable(ledger, lease) &&
+          isAllocatable(ranges, lease.ip) &&
+          !ledger.isWithheld(lease.ip)
+        )
+          return lease;
     return undefined;
   }
 

@@ -72,3 +72,8 @@ export const staleCall = (owner: ContainerOwner) =>
       hint: "send a new ADD if the container should run",
     },
   );
+
+export const withheld = (ip: Ip): BrokerError =>
+  new BrokerError("address-unavailable", `${ip} is in a block that another node holds too`, {
+    hint: "cocoon-net status names the other node",
+  });

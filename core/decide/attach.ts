@@ -8,6 +8,7 @@ import {
   inUse,
   notAllRequested,
   staleCall,
+  withheld,
 } from "./attach-refusals.ts";
 import { type Choice, chooseAddress, cursorName } from "./choose-address.ts";
 import { type Decision, unchanged } from "./effects.ts";
@@ -87,7 +88,7 @@ export function isReleased(
 }
 
 /** Whether what is held answers the request: one address of each set, the requested ones among them. */
-function fits(held: readonly Lease[], request: AttachRequest): boolean {
+export function fits(held: readonly Lease[], request: AttachRequest): boolean {
   const { sets } = request.pool;
   if (held.length !== sets.length) return false;
   const inPlace = held.every(
@@ -218,6 +219,7 @@ function takeRequested(
   if (!isAllocatable(ranges, ip)) return excluded(ranges, ip);
   const lease = ledger.lease(ip);
   const mine = ledger.heldByContainer(request.owner).some((own) => own.ip === ip);
+  if (!mine && ledger.isWithheld(ip)) return withheld(ip);
   const reservation = ledger.reservations.at(ip);
   if (!mine && reservation !== undefined && reservation !== reservationFor(ledger, request))
     return alreadyReserved(reservation);

@@ -36,7 +36,8 @@ export function chooseAddress(
   const cursor = ledger.cursor(cursorName(pool, set));
   for (const block of pool.name === NODE_POOL ? blocksOf(ranges) : [ranges]) {
     const next = nextFree(block, single, cursor, ledger.space);
-    if (next !== undefined) return { ip: prefixAddress(next), shortened: false };
+    const ip = next && prefixAddress(next);
+    if (ip !== undefined && !ledger.isWithheld(ip)) return { ip, shortened: false };
   }
   const oldest = oldestCooling(ledger, ranges);
   return oldest === undefined ? undefined : { ip: oldest.ip, shortened: true };
@@ -44,6 +45,7 @@ export function chooseAddress(
 
 const isOpen = (ledger: Ledger, ranges: RangeSet, ip: Ip): boolean =>
   isAllocatable(ranges, ip) &&
+  !ledger.isWithheld(ip) &&
   ledger.offer(ip) === undefined &&
   ledger.reservations.at(ip) === undefined;
 

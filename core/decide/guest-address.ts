@@ -62,6 +62,8 @@ export function obstacleTo(
   const offer = ledger.offer(ip);
   if (offer !== undefined && offer.mac !== mac) return "the address is offered to another guest";
   const lease = ledger.lease(ip);
+  if (lease?.state !== "leased" && ledger.isWithheld(ip))
+    return "another node holds the same block";
   if (!isReservedForIt && lease?.state !== "leased" && ledger.reservations.at(ip) !== undefined)
     return "the address is reserved for another guest";
   if (lease === undefined) return undefined;

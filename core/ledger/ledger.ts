@@ -1,7 +1,7 @@
 // The ledger in memory: every address that is not free, with the indexes by which decisions find it.
 
 import type { Ip, Mac } from "#core/address/address.ts";
-import { singlePrefix } from "#core/address/prefix.ts";
+import { type Prefix, containsIp, singlePrefix } from "#core/address/prefix.ts";
 import { Expiry } from "./expiry.ts";
 import type {
   ContainerLease,
@@ -42,7 +42,13 @@ export class Ledger {
     if (this.#leases.get(ip) === undefined) this.#settle(ip);
   });
   readonly reservations: Omit<Reservations, "add" | "remove"> = this.#notes.reservations;
+  /** Blocks of the node's pool that another node holds too. Their leases stay, and no new ones are made. Not stored here. */
+  withheld: readonly Prefix[] = [];
   #sequence = 0;
+
+  isWithheld(ip: Ip): boolean {
+    return this.withheld.some((block) => containsIp(block, ip));
+  }
 
   /** Applies the changes in order and answers with those that undo them. */
   apply(changes: readonly Change[]): Change[] {
