@@ -102,7 +102,10 @@ export async function openDhcp(
   );
   const server = createDhcpServer({
     socket: {
-      receive: (handler) => socket.receive(handler),
+      receive(handler) {
+        socket.receive(handler);
+        security.receive(handler);
+      },
       send: (reply, destination, verb) =>
         void effects
           .reply([verb], () => socket.send(reply, destination))

@@ -12,6 +12,10 @@ export interface BridgePort extends PortLink {
   readonly arrival: ArrivalPort;
 }
 
+/** The MAC that the runtime gave to the VM or container, if the CNI bridge plugin made the port. Other veths may lead anywhere. */
+export const assignedMac = (link: BridgePort | undefined): Mac | undefined =>
+  link?.peer !== undefined && /^veth[0-9a-f]{8}$/.test(link.name) ? link.peer.mac : undefined;
+
 export interface BridgeLinksOptions {
   readonly bridge: string;
   readonly links: PortLinks;

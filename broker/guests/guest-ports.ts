@@ -10,7 +10,7 @@ import { isCocoonVm } from "#core/ledger/vm.ts";
 import type { Millis } from "#core/time.ts";
 import { guardSets } from "#broker/node/guard-rules.ts";
 import type { PortLinks } from "#broker/node/port-kernel.ts";
-import { BridgeLinks, type BridgePort } from "./bridge-links.ts";
+import { BridgeLinks, type BridgePort, assignedMac } from "./bridge-links.ts";
 import { CommittedLeases } from "./committed-leases.ts";
 import { ContainerIndex, type NamespaceId } from "./container-index.ts";
 import type { GuardTables } from "./guard-tables.ts";
@@ -132,6 +132,12 @@ export class GuestPorts {
     return true;
   }
 
+  /** The only MAC that the port may use without a lease. This replaces the bridge plugin's `macspoofchk`. */
+  pinnedMac(port: number): Mac | undefined {
+    const link = this.links.get(port);
+    return link?.hairpin === true || this.#containerPorts.has(port) ? undefined : assignedMac(link);
+  }
+
   #syncMac(mac: Mac): void {
     const { ledger, tables } = this.#options;
     const { table } = this;
@@ -166,6 +172,9 @@ export class GuestPorts {
     const isVm = this.vmPorts.has(port);
     const role = !isOurs && link?.bridge !== undefined ? "elsewhere" : isVm ? "vm" : "open";
     const elements = portElements(this.table, port, role);
+    const peer = this.pinnedMac(port);
+    if (peer !== undefined)
+      elements.push(element(guardSets.pinned, port), element(guardSets.peers, port, peer));
     // No port may send with the gateway's MAC.
     if (port === this.links.bridge?.index)
       elements.push(element(guardSets.taken, this.links.bridge.mac));

@@ -1,6 +1,6 @@
 // Assembles the guards between VMs and the ledger: the port table, its nftables tables, and the reports about both.
 
-import type { Mac } from "#core/address/address.ts";
+import type { Ip, Mac } from "#core/address/address.ts";
 import { formatPrefix } from "#core/address/prefix.ts";
 import type { Pool } from "#core/address/range.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
@@ -59,9 +59,13 @@ export interface GuestSecurityOptions {
   readonly namespaceId: NamespaceId;
 }
 
+type RequestHandler = (datagram: Uint8Array, source: Ip) => void;
+
 export interface GuestSecurity extends Task {
   readonly leasing: PortLeasing;
   readonly findPort: FindPort;
+  /** The handler gets the DHCP requests that the source check dropped because of outdated facts. */
+  receive(handler: RequestHandler): void;
   /** Name of the port that has the MAC, last had it, or last refused it. */
   readonly portOf: (mac: Mac) => string | undefined;
   /** Name of the port on which the MAC is present, or on which the bridge learned it. */
@@ -119,6 +123,8 @@ export function createGuestSecurity(options: GuestSecurityOptions): GuestSecurit
   const additional = new AdditionalMacs(options.macFile);
   const claim = portClaims({ ports, vms, additional, protectsKnown: macCheck && limit > 0, now });
   const requests = new RequestPorts(kernel.logs?.requests);
+  const recovered = new WeakMap<Uint8Array, number>();
+  let handler: RequestHandler | undefined;
   const watch = createPortWatch({
     kernel,
     ports,
@@ -132,6 +138,11 @@ export function createGuestSecurity(options: GuestSecurityOptions): GuestSecurit
         kernel,
         isGateway: (ip) => rules.gateways.includes(ip),
         flooded: () => (floods.isDue = true),
+        serve(datagram, source, port) {
+          recovered.set(datagram, port);
+          handler?.(datagram, source);
+        },
+        trouble,
       }),
   });
   const saveMacs = (): Promise<void> => additional.save((mac) => vms.isKnown(mac));
@@ -142,6 +153,9 @@ export function createGuestSecurity(options: GuestSecurityOptions): GuestSecurit
     trouble,
     async look() {
       requests.sweep();
+      // Without the log, no dropped frame tells that a peer's MAC has changed.
+      for (const { index } of kernel.logs === undefined ? ports.links.all() : [])
+        if (ports.pinnedMac(index) !== undefined) ports.links.refresh(index);
       ports.sweep();
       await tables.repair();
       await floods.report();
@@ -171,7 +185,7 @@ export function createGuestSecurity(options: GuestSecurityOptions): GuestSecurit
     name: "guest security",
     leasing: limitPorts({ vms, ports, claim, additional, problems, limit, macCheck }),
     findPort(datagram, { mac, relay }) {
-      const logged = requests.take(datagram);
+      const logged = recovered.get(datagram) ?? requests.take(datagram);
       if (relay !== undefined) return undefined;
       if (logged !== undefined) return logged;
       if (kernel.logs === undefined || !tables.inForce) return kernel.learnedPort(mac);
@@ -179,6 +193,7 @@ export function createGuestSecurity(options: GuestSecurityOptions): GuestSecurit
       void tables.repair();
       return kernel.learnedPort(mac) ?? "unknown";
     },
+    receive: (given) => void (handler = given),
     portOf,
     seenOn: (mac) => nameOf(table.presentOn(mac) ?? kernel.learnedPort(mac) ?? 0),
     async start(pool, signal) {

@@ -3,6 +3,7 @@
 import { type Ip, ipv4FromUint } from "#core/address/address.ts";
 import type { ReportPrefix } from "#broker/node/guard-rules.ts";
 import type { LoggedFrame, PortKernel } from "#broker/node/port-kernel.ts";
+import { requestIn } from "./request-ports.ts";
 import type { GuestPorts } from "./guest-ports.ts";
 import type { ClaimPort } from "./port-claims.ts";
 import type { PortProblems } from "./port-problems.ts";
@@ -10,6 +11,7 @@ import type { PortProblems } from "./port-problems.ts";
 const ETH_P_IP = 0x0800;
 const ETH_P_ARP = 0x0806;
 const ARP_REQUEST = 1;
+const UNSPECIFIED = ipv4FromUint(0);
 
 export interface LoggedFramesOptions {
   readonly ports: GuestPorts;
@@ -18,6 +20,9 @@ export interface LoggedFramesOptions {
   readonly kernel: Pick<PortKernel, "sendArpReply">;
   readonly isGateway: (ip: Ip) => boolean;
   readonly flooded: () => void;
+  /** Hands a dropped DHCP request to the server. */
+  readonly serve: (datagram: Buffer, source: Ip, port: number) => void;
+  readonly trouble: (error: Error) => void;
 }
 
 export function handleLoggedFrame(frame: LoggedFrame, options: LoggedFramesOptions): void {
@@ -31,6 +36,7 @@ export function handleLoggedFrame(frame: LoggedFrame, options: LoggedFramesOptio
     options.flooded();
     return problems.flooding(port, mac);
   }
+  if (prefix === "peer") return void checkPeer(frame, ip, options).catch(options.trouble);
   if (prefix === "source" && vlan !== undefined)
     return problems.dropped({ port, mac, reason: "vlan", number: vlan });
   if (ip !== undefined && ports.leases.holds(mac, ip)) {
@@ -48,9 +54,32 @@ export function handleLoggedFrame(frame: LoggedFrame, options: LoggedFramesOptio
       return problems.dropped({ port, mac, reason: "protocol", number: etherType });
     problems.dropped({ port, mac, ip, reason: "address" });
     // A restored VM needs the gateway's MAC to renew. The kernel must not answer, because it would learn the sender's address.
-    if (askedFor !== undefined && isGateway(askedFor))
+    if (askedFor !== undefined && isGateway(askedFor) && !isGateway(ip))
       kernel.sendArpReply(port, { mac: links.bridge.mac, ip: askedFor }, { mac, ip });
   }
+  // The kernel reports a lost carrier up to a second late. A VM that changed ports meanwhile need not ask twice.
+  if (prefix !== "taken" || ip === undefined || (table.holder(mac) ?? port) !== port) return;
+  const request = etherType === ETH_P_IP && vlan === undefined ? requestIn(frame) : undefined;
+  if (request === undefined) return;
+  ports.sync();
+  options.serve(request, ip, port);
+}
+
+/** The peer's MAC may have changed without a notification, or the port may lead to a container. */
+async function checkPeer(
+  frame: LoggedFrame,
+  ip: Ip | undefined,
+  options: LoggedFramesOptions,
+): Promise<void> {
+  const { ports } = options;
+  const { port, mac } = frame;
+  const isForeign = (): boolean => (ports.pinnedMac(port) ?? mac) !== mac;
+  ports.links.refresh(port);
+  const link = ports.links.get(port);
+  if (link !== undefined && isForeign()) await ports.findContainers(link);
+  if (isForeign() && (ip ?? UNSPECIFIED) !== UNSPECIFIED)
+    handleLoggedFrame({ ...frame, prefix: "source" }, options);
+  ports.sync();
 }
 
 /** The sender's IPv4 address, and the target of an ARP request (RFC 791, RFC 826). */

@@ -6,6 +6,7 @@ import { vmOfTap } from "#core/ledger/vm.ts";
 import type { Millis } from "#core/time.ts";
 import type { VmLeasing } from "#broker/leasing/vm-leasing.ts";
 import type { AdditionalMacs } from "./additional-macs.ts";
+import { assignedMac } from "./bridge-links.ts";
 import type { GuestPorts } from "./guest-ports.ts";
 
 export type ClaimPort = (port: number, mac: Mac) => PortVerdict;
@@ -55,6 +56,10 @@ export function portClaims({
   return (port, mac) => {
     if (mac === links.bridge?.mac) return { kind: "refused", reason: "mac-in-use" };
     refresh(port, mac);
+    // Where the host chose the VM's MAC, the VM cannot choose another as its first.
+    const assigned = protectsKnown ? assignedMac(links.get(port)) : undefined;
+    if (assigned !== undefined)
+      table.claim(port, assigned, { known: false, vouched: false }, now());
     const before = table.occupant(port)?.first;
     const known = protectsKnown && before !== undefined && before !== mac && vms.isKnown(mac);
     const verdict = table.claim(

@@ -2,7 +2,7 @@
 
 import type { Mac } from "#core/address/address.ts";
 import type { Occupant, Placement, PortTable } from "#core/guests/port-table.ts";
-import type { Lease } from "#core/ledger/lease.ts";
+import { type Lease, isOfGuest } from "#core/ledger/lease.ts";
 import { SECOND } from "#core/time.ts";
 import { guardSets as sets } from "#broker/node/guard-rules.ts";
 import type { SetName } from "#broker/node/port-kernel.ts";
@@ -24,6 +24,9 @@ export function macElements(table: PortTable, mac: Mac, leases: readonly Lease[]
     elements.push(element(sets.placements, mac, port, first, Math.ceil(departedAt / SECOND) >>> 0));
   }
   const port = table.presentOn(mac);
+  const isStopped =
+    port === undefined && placement !== undefined && placement.departedAt === undefined;
+  if (isStopped && leases.some(isOfGuest)) elements.push(element(sets.stopped, mac));
   for (const { ip, owner } of leases) {
     if (port === undefined) elements.push(element(sets.waiting, mac, ip));
     else {

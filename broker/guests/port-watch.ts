@@ -35,7 +35,8 @@ export function createPortWatch({
     for (let count = 0; count < FRAMES_PER_LOOK; count++) {
       const frame = kernel.logs?.reports.read();
       if (frame === undefined) return;
-      logged(frame);
+      // The next netlink call overwrites the packet.
+      logged({ ...frame, packet: Buffer.from(frame.packet) });
     }
     keeper.touch();
   }

@@ -1,13 +1,29 @@
 // Finds the port on which a DHCP request arrived. A rule logs each request with its port before the socket receives it.
 
+import { macFromBytes } from "#core/address/address.ts";
 import { MATCHED_BYTES } from "#broker/node/guard-rules.ts";
-import type { FrameLog } from "#broker/node/port-kernel.ts";
+import type { FrameLog, LoggedFrame } from "#broker/node/port-kernel.ts";
 
 /** Records that are kept at most: more than the DHCP socket queues. */
 const RECORD_LIMIT = 16_384;
 /** The log is read this far ahead of the socket, so that the latest record of a repeated message counts. */
 const READ_AHEAD = 256;
 const UDP_HEADER = 8;
+const IPPROTO_UDP = 17;
+const SERVER_PORT = 67;
+/** Offset of the client's MAC in a DHCP message. */
+const CHADDR = 28;
+
+/** The DHCP message in an IPv4 packet, if it is whole and names the frame's sender. */
+export function requestIn({ packet, mac }: LoggedFrame): Buffer | undefined {
+  const udp = ((packet[0] ?? 0) & 15) * 4;
+  if (packet[9] !== IPPROTO_UDP || packet.length < udp + UDP_HEADER) return undefined;
+  const end = udp + packet.readUInt16BE(udp + 4);
+  if (packet.readUInt16BE(udp + 2) !== SERVER_PORT || end > packet.length) return undefined;
+  const message = packet.subarray(udp + UDP_HEADER, end);
+  const client = message.subarray(CHADDR, CHADDR + 6);
+  return client.length === 6 && macFromBytes(client) === mac ? message : undefined;
+}
 
 interface RequestRecord {
   readonly port: number;

@@ -32,6 +32,11 @@ export const guardSets = {
   /** MACs that belong to one port, and those ports. */
   taken: setIn(SOURCE_TABLE, "taken", MAC),
   macs: setIn(SOURCE_TABLE, "macs", PORT, MAC),
+  /** MACs of VMs whose port has lost its carrier. */
+  stopped: setIn(SOURCE_TABLE, "stopped", MAC),
+  /** Veths that need a lease for any MAC but their peer's, and those peers. */
+  pinned: setIn(SOURCE_TABLE, "pinned", PORT),
+  peers: setIn(SOURCE_TABLE, "peers", PORT, MAC),
   /** Addresses that belong to one port, and those ports. */
   leased: setIn(SOURCE_TABLE, "leased", IP),
   addresses: setIn(SOURCE_TABLE, "addresses", PORT, MAC, IP),
@@ -59,11 +64,13 @@ export interface GuardRules {
 }
 
 /** Log prefixes. A frame logged as `seen` has passed; the others were dropped. */
-export type ReportPrefix = "seen" | "taken" | "source" | "flood";
+export type ReportPrefix = "seen" | "taken" | "peer" | "source" | "flood";
 
 /** Bytes of a DHCP message by which its datagram is matched with its log record. */
 export const MATCHED_BYTES = 512;
 const LONGEST_HEADERS = 68;
+const LONGEST_REQUEST = 1_500;
+const TAGGED = "ether type { 0x8100, 0x88a8 }";
 const ARP = "arp htype 1 arp ptype ip arp hlen 6 arp plen 4";
 
 export function usesTable(
@@ -126,6 +133,7 @@ function sourceChains(rules: GuardRules): readonly string[] {
   return [
     ...reporting(rules, "seen", "accept"),
     ...reporting(rules, "taken", "counter drop"),
+    ...reporting(rules, "peer", "counter drop"),
     ...reporting(rules, "source", "counter drop"),
     chain("guest", [
       "iif . ether saddr @macs ether type ip6 accept",
@@ -137,16 +145,31 @@ function sourceChains(rules: GuardRules): readonly string[] {
       "goto on_source",
     ]),
     chain("unplaced", [
+      "iif @pinned iif . ether saddr != @peers goto on_peer",
+      "iif != @guarded ether saddr @stopped goto on_source",
       "ether saddr . ip saddr @waiting goto on_seen",
       `${ARP} ether saddr . arp saddr ip @waiting arp saddr ether . arp saddr ip @waiting goto on_seen`,
+    ]),
+    chain("request", [
+      "iif . ether saddr . ip saddr @addresses accept",
+      "iif @guarded ip saddr != 0.0.0.0 drop",
+      "iif . ether saddr @macs accept",
+      "iif @occupied drop",
+      "iif @pinned drop",
     ]),
     // This runs before other filters, and before the bridge learns where a MAC is.
     chain("sources", [
       hook("prerouting", -350),
       "iif @elsewhere accept",
       // 802.1Q and 802.1ad. Versions of nft differ in whether the matches below see through a tag.
-      "iif @guarded ether type { 0x8100, 0x88a8 } goto on_source",
+      `iif @guarded ${TAGGED} goto on_source`,
       "iif . ether saddr . ip saddr @addresses accept",
+      // Receivers strip any number of tags with VLAN ID 0, so these could hide a source.
+      `${TAGGED} @ll,112,16 & 0xfff == 0 goto on_source`,
+      ...rules.gateways.flatMap((gateway) => [
+        `ip saddr ${gateway} goto on_source`,
+        `arp saddr ip ${gateway} goto on_source`,
+      ]),
       "ether saddr @taken iif . ether saddr != @macs goto on_taken",
       `iif . ether saddr @macs ${ARP} iif . arp saddr ether . arp saddr ip @addresses accept`,
       // From any source address: a restored VM renews a lease that the broker may not know.
@@ -158,6 +181,8 @@ function sourceChains(rules: GuardRules): readonly string[] {
       "ip saddr @leased iif . ip saddr != @pods goto on_source",
       "arp saddr ip @leased iif . arp saddr ip != @pods goto on_source",
     ]),
+    // Requests pass the check above with any source. Those with a false one are for the broker alone.
+    chain("between_ports", [hook("forward", -350), "udp sport 68 udp dport 67 goto request"]),
     // The bridge floods a frame whose destination it has not learned. Other VMs must not receive it.
     chain("destinations", [
       hook("postrouting", -350),
@@ -210,7 +235,9 @@ function reporting(
   verdict: string,
 ): readonly string[] {
   if (groups === undefined) return [chain(`on_${prefix}`, [verdict])];
-  const log = `log prefix "${prefix}" group ${groups.reports} snaplen ${LONGEST_HEADERS}`;
+  // The broker serves a request that was dropped because of outdated facts.
+  const bytes = prefix === "taken" ? LONGEST_REQUEST : LONGEST_HEADERS;
+  const log = `log prefix "${prefix}" group ${groups.reports} snaplen ${bytes}`;
   return [
     perPort(`logged_${prefix}`, "1m"),
     chain(`on_${prefix}`, [

@@ -14,6 +14,8 @@ export interface PortLink {
   readonly epoch: number;
   readonly isolated: boolean;
   readonly learning: boolean;
+  /** Our conflist for containers sets it, and the one for VMs does not. */
+  readonly hairpin?: boolean;
   /** A veth's other end: its index, and its namespace unless that is ours. */
   readonly peerIndex: number | undefined;
   readonly peerNamespace: number | undefined;

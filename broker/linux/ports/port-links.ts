@@ -27,7 +27,7 @@ const ifla = {
   carrierRises: 47,
 } as const;
 const info = { kind: 1, masterKind: 4, port: 5 } as const;
-const brport = { learning: 8, isolated: 33 } as const;
+const brport = { hairpin: 4, learning: 8, isolated: 33 } as const;
 const LINK_BYTES = 16;
 /** RTEXT_FILTER_SKIP_STATS. */
 const NO_STATISTICS = attribute(ifla.filter, uint32(8));
@@ -115,6 +115,7 @@ function readPortLink(body: Buffer): PortLink {
     carrier: link.get(ifla.carrier)?.[0] === 1,
     epoch: number(ifla.carrierRises) ?? 0,
     isolated: port.get(brport.isolated)?.[0] === 1,
+    hairpin: port.get(brport.hairpin)?.[0] === 1,
     learning: port.get(brport.learning)?.[0] === 1,
     // The index is 0 while the pair is being deleted.
     peerIndex: (kind === "veth" && number(ifla.peer)) || undefined,
