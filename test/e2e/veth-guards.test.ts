@@ -50,39 +50,42 @@ const request = (mac: typeof A, source: string) =>
 test.each([
   { kind: "a VM that never asks", network: { conflist: GUEST_CONFLIST }, allowed: ["own"] },
   { kind: "a container", network: {}, allowed: ["own", "invented"] },
-])("$kind sends neither as the gateway nor as a stopped VM", async ({ network, allowed }) => {
-  await using node = await startNode();
-  await run(node, "ip tuntap add kept mode tap");
-  node.vms.plug(A, "kept");
-  const a = await node.vms.boot(A);
-  node.vms.unplug(A);
-  await using net = await namespaces("veth");
-  await addPod(node, { id: "veth", namespace: net.veth, ...network });
-  const own = (await net.veth.exec(["cat", "/sys/class/net/eth0/address"])).trim();
-  await inSet(node, "waiting", A);
-  await inSet(node, "macs", own);
-  await using station = await openStation(net.veth, "eth0");
-  const arp = (from: string, source: string) =>
-    arpRequest({ from, ip: ip(source), target: ip(FREE) });
-  const frames = {
-    stopped: arp(A, a),
-    own: arp(own, "10.22.0.2"),
-    invented: arp(B, "10.22.0.2"),
-    gateway: arp(own, GATEWAY),
-    tagged: priorityTagged(own, priorityTagged(own, arp(own, GATEWAY))),
-    request: request(B, GATEWAY),
-  };
-  expect(await passing(node, "prerouting", station, frames)).toEqual(allowed);
-  await station.send(request(A, "0.0.0.0"));
-  await reported(node, `${A} has the address of an absent VM`);
-  expect(await node.vms.boot(A)).toBe(a);
+] as const)(
+  "$kind sends neither as the gateway nor as a stopped VM",
+  async ({ network, allowed }) => {
+    await using node = await startNode();
+    await run(node, "ip tuntap add kept mode tap");
+    node.vms.plug(A, "kept");
+    const a = await node.vms.boot(A);
+    node.vms.unplug(A);
+    await using net = await namespaces("veth");
+    await addPod(node, { id: "veth", namespace: net.veth, ...network });
+    const own = (await net.veth.exec(["cat", "/sys/class/net/eth0/address"])).trim();
+    await inSet(node, "waiting", A);
+    await inSet(node, "macs", own);
+    await using station = await openStation(net.veth, "eth0");
+    const arp = (from: string, source: string) =>
+      arpRequest({ from, ip: ip(source), target: ip(FREE) });
+    const frames = {
+      stopped: arp(A, a),
+      own: arp(own, "10.22.0.2"),
+      invented: arp(B, "10.22.0.2"),
+      gateway: arp(own, GATEWAY),
+      tagged: priorityTagged(own, priorityTagged(own, arp(own, GATEWAY))),
+      request: request(B, GATEWAY),
+    };
+    expect(await passing(node, "prerouting", station, frames)).toEqual(allowed);
+    await station.send(request(A, "0.0.0.0"));
+    await reported(node, `${A} has the address of an absent VM`);
+    expect(await node.vms.boot(A)).toBe(a);
 
-  await net.veth.exec(["ip", "link", "set", "eth0", "address", C]);
-  const changed = { changed: arp(C, "10.22.0.2") };
-  await waitFor(async () => (await passing(node, "prerouting", station, changed)).length > 0, {
-    what: "the peer's new MAC to pass",
-  });
-});
+    await net.veth.exec(["ip", "link", "set", "eth0", "address", C]);
+    const changed = { changed: arp(C, "10.22.0.2") };
+    await waitFor(async () => (await passing(node, "prerouting", station, changed)).length > 0, {
+      what: "the peer's new MAC to pass",
+    });
+  },
+);
 
 test("a request with a false source reaches no other port", async () => {
   await using node = await startNode();
