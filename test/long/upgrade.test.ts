@@ -58,11 +58,15 @@ test.each(RELEASES)(
     ]);
     for (const [round, build] of [old, DIST].entries()) {
       await node.install(build);
+      // The page requires this setting for going back.
+      node.env["COCOON_NET_GUEST_MAC_CHECK"] = build === old ? "true" : "";
       for (const line of build === DIST ? DOCUMENTED_STEPS : [RESTART]) {
         const [program, ...words] = line.replace("/var/backups", node.folder).split(" ");
         if (program === "cocoon-net") await node.cocoonNet(...words);
         else if (line === RESTART) await broker.stop().then(() => broker.start());
       }
+      if (build === old)
+        expect(await node.namespace.exec(["nft", "list", "tables"])).toMatch(/bridge cocoon-net$/m);
       for (const ip of [...held, ...guests.values()])
         expect(await stateOf(node, ip), ip).toBe("leased");
       for (const [mac, ip] of guests) expect(await vms.boot(mac)).toBe(ip);
