@@ -8,7 +8,7 @@ import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 
 const MAIN = resolve(import.meta.dirname, "../../cli/main.ts");
 
-test("an empty variable disables a socket, as in the Go version", async () => {
+test("an empty variable disables a socket, as an empty flag does", async () => {
   const environment = { COCOON_NET_CONTROL_SOCKET: "", COCOON_NET_COCOON_SOCKET: "" };
   const config = await loadConfig({ environment, readFile: () => undefined });
   expect([config.controlSocket, config.cocoonSocket]).toEqual(["", ""]);
