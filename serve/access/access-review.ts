@@ -34,7 +34,7 @@ export function createAccessReview(api: KubernetesApi | undefined): MayCreate {
     if (forwarded === undefined || groups.includes("system:masters")) return undefined;
     const what = `create ${target.resource} ${JSON.stringify(target.name)}`;
     if (api === undefined)
-      return `cannot check whether ${user} may ${what}: use kubectl create, or start the server with --kubernetes-api`;
+      return `cannot check whether ${user} may ${what}: use kubectl create, or apply deploy/kubernetes of this release, which sets --kubernetes-api`;
     const spec = { user, groups, ...forwarded, resourceAttributes: { ...target, verb: "create" } };
     try {
       return (await isAllowed(api, spec))

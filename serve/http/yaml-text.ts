@@ -9,9 +9,9 @@ const NOT_YAML = "the body is not valid YAML";
 const SEVERAL = "the body has several YAML documents: send one object per request";
 /** Empty documents are allowed around the object, as templates produce them. */
 const MAX_MARKERS = 8;
-/** Parsing time grows with the tokens. These allow the largest pool: 1,024 addresses and 64 ranges. */
-const MAX_TOKENS = 2_560;
-const MAX_WHITESPACE = 4_096;
+/** Parsing time grows with the tokens. A real manifest reaches the limit of 16 KiB before these. */
+const MAX_TOKENS = 4_096;
+const MAX_WHITESPACE = 6_144;
 
 export function parseYaml(text: string): Parsed {
   checkStructure(text);

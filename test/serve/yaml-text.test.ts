@@ -33,3 +33,24 @@ test("the largest pool fits the token limit; longer lists and collections as key
   expect(() => parseYaml(`[${"a,".repeat(4_000)}]`)).toThrow("YAML limit");
   expect(() => parseYaml("? {{{a}}}")).toThrow("not valid YAML");
 });
+
+const addresses = Array.from({ length: 1_024 }, (_, index) => `10.0.${index >> 8}.${index % 256}`);
+const projects = Array.from({ length: 256 }, (_, index) => `team-${index}`);
+
+test.each([
+  [
+    "a comment on each line",
+    addresses
+      .slice(0, 900)
+      .map((ip) => `- ${ip} # a\n`)
+      .join(""),
+  ],
+  [
+    "two full lists",
+    `addresses: [${addresses.join(", ")}]\nallowedProjects: [${projects.join(", ")}]`,
+  ],
+  ["empty lines", `addresses:\n${addresses.map((ip) => `  - ${ip}\n\n`).join("")}`],
+])("a large pool with %s is limited only by the 16 KiB", (_name, text) => {
+  expect(text.length).toBeLessThanOrEqual(16_384);
+  expect(JSON.stringify(parseYaml(text).value)).toContain(addresses[899]);
+});
