@@ -49,7 +49,11 @@ export interface ObjectsClient {
   /** Makes the object, or changes it to what is written here; what others wrote of it stays. */
   apply(named: Named, object: object, options: Options): Promise<ServedObject>;
   /** Only if it still is the object with this uid. */
-  remove(named: Named, uid: string | undefined, options: Options): Promise<void>;
+  remove(
+    named: Named,
+    uid: string | undefined,
+    options: Options,
+  ): Promise<{ readonly finalizers: readonly string[] }>;
   /** What changes behind a list's version; ends with the signal, or when the server knows no more what changed since. */
   watch(selection: Selection, watching: Watching): AsyncGenerator<WatchEvent>;
   check(): Promise<readonly Finding[]>;
@@ -117,7 +121,7 @@ export function createObjectsClient(place: ServerPlace, project?: string): Objec
         body: { type: "application/apply-patch+yaml", text: JSON.stringify(object) },
       }),
     async remove(named, uid, { dryRun }) {
-      await send({
+      const answer = await send({
         method: "DELETE",
         path: pathOf(named, { dryRun: dryRun === true ? "All" : undefined }),
         body: {
@@ -130,6 +134,8 @@ export function createObjectsClient(place: ServerPlace, project?: string): Objec
         },
         doneBefore: 404,
       });
+      // The answer is a Status, unless finalizers keep the object.
+      return { finalizers: servedObject.safeParse(answer).data?.metadata.finalizers ?? [] };
     },
     watch: (selection, watching) =>
       watchObjects(link, (parameters) => below(project, pathOf(selection, parameters)), watching),

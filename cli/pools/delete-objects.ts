@@ -62,6 +62,7 @@ async function removeAll(
 ): Promise<void> {
   const { dryRun } = command.opts<DeleteOptions>();
   const removed: ServedObject[] = [];
+  const keptBy = new Map<ServedObject, readonly string[]>();
   const refusals = new Refusals();
   const attempt = <Result>({ kind, name }: Named, work: () => Promise<Result>) => {
     const ref = `${kind.singular}/${name}`;
@@ -72,13 +73,14 @@ async function removeAll(
     await attempt(named, async () => found.push({ named, object: await client.find(named) }));
   for (const { named, object } of inDeletionOrder(found))
     await attempt(named, async () => {
-      await client.remove(named, object.metadata.uid, { dryRun });
+      const { finalizers } = await client.remove(named, object.metadata.uid, { dryRun });
+      keptBy.set(object, finalizers);
       removed.push(object);
     });
   if (removed.length > 0)
     await showAnswer(context, command, listOf(removed), () => {
       const lines = removed.map((object) => {
-        const { finalizers = [] } = object.metadata;
+        const finalizers = keptBy.get(object) ?? [];
         if (finalizers.length > 0)
           return `${refOf(object)} marked for deletion; it keeps its addresses until these finalizers are removed: ${finalizers.join(", ")}\n`;
         const block = blockOf(object);

@@ -4,7 +4,15 @@ import { deleteAllocation } from "./allocations.ts";
 import { bindClaim, createClaim, deleteClaim, replaceClaim } from "./claims.ts";
 import { isOfCluster } from "./cluster-pools.ts";
 import type { Draft } from "./draft.ts";
-import { hasFinalizers, isTerminating, markDeleted, refuseNewFinalizers } from "./finalizers.ts";
+import {
+  IN_USE,
+  blockingFinalizers,
+  canResumeDeletion,
+  hasFinalizers,
+  isTerminating,
+  markDeleted,
+  refuseNewFinalizers,
+} from "./finalizers.ts";
 import type { Identity, Placed } from "./identity.ts";
 import type { Kind } from "./objects.ts";
 import { actorFor, isPending, keepWaiting } from "./pending.ts";
@@ -56,7 +64,7 @@ export function decide(draft: Draft, wish: Wish): Refusal | undefined {
     case "replace":
       return replace(draft, wish, placed);
     case "delete":
-      return hasFinalizers(placed.object.metadata)
+      return blockingFinalizers(placed).length > 0
         ? beginDeletion(draft, placed)
         : remove(draft, placed);
     case "bind":
@@ -100,8 +108,9 @@ function remove(draft: Draft, placed: Placed): Refusal | undefined {
 }
 
 function beginDeletion(draft: Draft, placed: Placed): Refusal | undefined {
-  const refusal = placed.kind === "pools" ? refuseInUse(draft, placed) : undefined;
-  if (refusal === undefined && !isTerminating(placed))
+  const mayWait = blockingFinalizers(placed).includes(IN_USE);
+  const refusal = placed.kind === "pools" && !mayWait ? refuseInUse(draft, placed) : undefined;
+  if (refusal === undefined && (!isTerminating(placed) || canResumeDeletion(placed)))
     draft.apply(markDeleted(placed, draft.occasion.now));
   return refusal;
 }

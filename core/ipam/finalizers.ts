@@ -5,6 +5,20 @@ import type { ClientMetadata } from "./objects.ts";
 import { invalid } from "./pool-kind.ts";
 import type { Refusal } from "./refusal.ts";
 
+/** The server removes this finalizer once the deleted pool is empty. Without it, deleting a pool in use is refused. */
+export const IN_USE = "ipam.cocoonstack.io/in-use";
+
+/** The finalizers that delay the object's deletion now. */
+export function blockingFinalizers({ kind, object }: Placed): string[] {
+  const isInUse = kind === "pools" && object.status.capacity.allocated > 0;
+  return (object.metadata.finalizers ?? []).filter((name) => isInUse || name !== IN_USE);
+}
+
+/** Whether a deleted object still has {@link IN_USE} although nothing uses it. */
+export const canResumeDeletion = (placed: Placed): boolean =>
+  isTerminating(placed) &&
+  blockingFinalizers(placed).length < (placed.object.metadata.finalizers?.length ?? 0);
+
 export const hasFinalizers = ({ finalizers = [] }: ClientMetadata): boolean =>
   finalizers.length > 0;
 
@@ -15,7 +29,9 @@ export const isTerminating = ({ object }: Placed): boolean =>
 export function markDeleted<One extends Placed>(placed: One, now: string): One {
   const { object } = placed;
   const generation = object.metadata.generation + 1;
-  const metadata = { ...object.metadata, generation, deletionTimestamp: now };
+  const { deletionTimestamp = now } = object.metadata;
+  const finalizers = blockingFinalizers(placed);
+  const metadata = { ...object.metadata, generation, deletionTimestamp, finalizers };
   return { ...placed, object: { ...object, metadata } };
 }
 

@@ -6,6 +6,7 @@ import { countWithin, joined } from "#core/address/span.ts";
 import { chooseChildBlock } from "./choose-block.ts";
 import { allocated } from "./condition.ts";
 import type { Draft } from "./draft.ts";
+import { IN_USE, isTerminating } from "./finalizers.ts";
 import { namedPool, unavailable } from "./find-pool.ts";
 import { type Placed, keyOf, poolAt } from "./identity.ts";
 import { familyOf, nameOfFamily, parseBlock, readLayout } from "./layout.ts";
@@ -201,9 +202,12 @@ function strandedBy({ books }: Draft, pool: Placed<"pools">, spec: PoolSpec): Re
 export function refuseInUse({ books }: Draft, pool: Placed<"pools">): Refusal | undefined {
   const { count } = books.holdings(pool);
   if (count === 0) return undefined;
+  const hint = isTerminating(pool)
+    ? ""
+    : `, or add the finalizer ${IN_USE} to let the deletion wait`;
   return {
     refused: "occupied",
-    message: `pool ${pool.name} has ${count} active allocation${count === 1 ? "" : "s"}: delete its claims and child pools first`,
+    message: `pool ${pool.name} has ${count} active allocation${count === 1 ? "" : "s"}: delete its claims and child pools first${hint}`,
     pool: pool.name,
   };
 }

@@ -2,7 +2,7 @@
 
 import type { RecordedEvent } from "#api/contract.ts";
 import type { EventSource } from "#api/event-stream.ts";
-import { hasFinalizers, isTerminating } from "#core/ipam/finalizers.ts";
+import { blockingFinalizers, isTerminating } from "#core/ipam/finalizers.ts";
 import { isPending } from "#core/ipam/pending.ts";
 import type { Granted, Request } from "#serve/objects.ts";
 import type { AuditFile } from "./audit-file.ts";
@@ -49,7 +49,7 @@ const done = { create: "created", replace: "changed", delete: "deleted", bind: "
 
 /** What the request did. With finalizers a delete only marks the object, and the last update deletes it. */
 function effectOf(verb: Asked["verb"], { item, replaced }: Granted): Asked["verb"] {
-  if (verb === "delete" && hasFinalizers(item.object.metadata)) return "replace";
+  if (verb === "delete" && blockingFinalizers(item).length > 0) return "replace";
   if (verb === "replace" && isTerminating(item) && item.version === replaced) return "delete";
   return verb === "bind" && isPending(item) ? "replace" : verb;
 }

@@ -3,7 +3,7 @@
 
 import type { BrokerError } from "#core/errors.ts";
 import { toBrokerError } from "#core/errors.ts";
-import { isTerminating } from "#core/ipam/finalizers.ts";
+import { canResumeDeletion, isTerminating } from "#core/ipam/finalizers.ts";
 import { keyOf } from "#core/ipam/identity.ts";
 import { type Consumer, actorFor } from "#core/ipam/pending.ts";
 import type { Clock } from "#core/ports.ts";
@@ -40,7 +40,7 @@ export class Housekeeper implements AsyncDisposable {
   readonly #closing = new AbortController();
   readonly #running: Promise<unknown>;
   readonly #seekers: Seekers;
-  /** Claims that end. */
+  /** Claims that end, and deleted pools that have become empty. */
   #ending = new SortedList<End, End & { readonly item: Item }>(compare);
   #wake: () => void = () => undefined;
 
@@ -146,7 +146,9 @@ export class Housekeeper implements AsyncDisposable {
   }
 }
 
-const endOf = (item: Item | undefined): End | undefined =>
-  item?.kind === "claims" && item.object.spec.expiresAt !== undefined && !isTerminating(item)
-    ? { at: Date.parse(item.object.spec.expiresAt), key: keyOf(item) }
-    : undefined;
+function endOf(item: Item | undefined): End | undefined {
+  if (item === undefined) return undefined;
+  if (isTerminating(item)) return canResumeDeletion(item) ? { at: 0, key: keyOf(item) } : undefined;
+  const expiresAt = item.kind === "claims" ? item.object.spec.expiresAt : undefined;
+  return expiresAt === undefined ? undefined : { at: Date.parse(expiresAt), key: keyOf(item) };
+}

@@ -1,7 +1,7 @@
 // DELETE of one object, and of all that a selector fits.
 
 import * as z from "zod/mini";
-import { hasFinalizers } from "#core/ipam/finalizers.ts";
+import { blockingFinalizers } from "#core/ipam/finalizers.ts";
 import type { Answer, Item } from "#serve/objects.ts";
 import { readBody } from "./body.ts";
 import { type Call, isTrue, versionOf } from "./call.ts";
@@ -33,7 +33,7 @@ export async function removeOne(call: Call, name: string): Promise<void> {
   refuseStrangers(call.scope, call.resource, item);
   const answer = await submit(call, item, options);
   if ("refused" in answer) throw refusalOf(call, name, answer);
-  if (hasFinalizers(answer.item.object.metadata))
+  if (blockingFinalizers(answer.item).length > 0)
     return sendItem(call, 200, answer.item, new Set());
   const { group, plural } = call.resource;
   sendJson(

@@ -4,14 +4,14 @@ import type { ClaimSpec, PoolSpec } from "#core/ipam/objects.ts";
 
 const apiVersion = "ipam.cocoonstack.io/v1alpha1";
 
-export const poolManifest = (name: string, spec: PoolSpec, labels = {}): object => ({
+export const poolManifest = (name: string, spec: PoolSpec, labels = {}) => ({
   apiVersion,
   kind: "IPPool",
   metadata: { name, labels },
   spec,
 });
 
-export const claimManifest = (name: string, spec: ClaimSpec): object => ({
+export const claimManifest = (name: string, spec: ClaimSpec) => ({
   apiVersion,
   kind: "IPClaim",
   metadata: { name, namespace: "default" },

@@ -106,10 +106,10 @@ test("a server-side apply creates an object only for a user who may create", asy
   await root.run("delete ippool apply");
 });
 
-test("Helm installs a hierarchy in one pass, and --wait notices a claim that stays Pending", async () => {
+test("Helm installs and uninstalls a hierarchy in one pass, and --wait notices a claim that stays Pending", async () => {
   await using whole = await temporaryFolder();
   await using claimOnly = await temporaryFolder();
-  await writeHierarchy(whole.path);
+  await writeHierarchy(whole.path, [4, 2, 3, 0, 1]);
   await writeHierarchy(claimOnly.path, [1]);
   await root.run("create clusterrolebinding helm --clusterrole=cluster-admin --user=helm");
   const user = await kubernetes.as({ name: "helm" });
@@ -122,8 +122,8 @@ test("Helm installs a hierarchy in one pass, and --wait notices a claim that sta
   expect(await root.run(GET_BLOCKS)).toBe(BLOCKS);
   await user.helm(`upgrade network ${whole.path} --wait --timeout=150s`);
   expect(await root.run(GET_BLOCKS)).toBe(BLOCKS);
-  await root.run("delete ipclaim db web");
-  await root.run("delete ippool a-zone b-region c-root");
+  await user.helm("uninstall network --wait --timeout=150s");
+  expect(await root.run(GET_BLOCKS)).toBe("");
 });
 
 test("a claim goes with its owner, and what it owns goes with it and not before", async () => {

@@ -26,15 +26,67 @@ test.each([
   ["apply -f DIR/templates", [2, 4, 0, 1, 3]],
   ["apply --server-side -f DIR/templates", [3, 1, 2, 0, 4]],
   ["apply -k DIR", [0, 1, 2, 3, 4]],
-])("kubectl %s installs a hierarchy in the order %j", async (command, order) => {
+])(
+  "kubectl %s installs a hierarchy in the order %j, and delete removes it",
+  async (command, order) => {
+    await using server = await startPoolsServer();
+    await using folder = await temporaryFolder();
+    const { kubectl } = server.operator;
+    await writeHierarchy(folder.path, order);
+    const apply = command.replace("DIR", folder.path);
+    for (const line of [apply, READY, apply])
+      expect(await kubectl(line)).toMatchObject({ exitCode: 0 });
+    expect((await kubectl(GET_BLOCKS)).text).toBe(BLOCKS);
+    expect(await kubectl(apply.replace(/apply( --server-side)?/, "delete"))).toMatchObject({
+      exitCode: 0,
+    });
+    expect(server.left()).toEqual([]);
+  },
+);
+
+test.each([
+  [true, [0]],
+  // The second pass creates the rest. As in Kubernetes, it refuses the existing root for its old uid.
+  [false, [1, 1]],
+])(
+  "exported children before their parent keep their blocks (waitForPool: %s)",
+  async (waitForPool, exitCodes) => {
+    await using source = await startPoolsServer();
+    await using target = await startPoolsServer();
+    const child = { parentPoolRef: { name: "root" }, prefixLength: 24, waitForPool };
+    await source.operator.kubectl(
+      "apply",
+      listManifest(
+        poolManifest("root", { cidr: "10.0.0.0/16" }),
+        poolManifest("b", child),
+        poolManifest("a", child),
+        ...["web", "db"].map((name) =>
+          claimManifest(name, { poolRef: { name: "a" }, prefixLength: 28, waitForPool }),
+        ),
+      ),
+    );
+    const { text } = await source.operator.kubectl("get ippools,ipclaims -A -o json");
+    const { kubectl } = target.operator;
+    for (const exitCode of exitCodes)
+      expect(await kubectl("apply", JSON.parse(text))).toMatchObject({ exitCode });
+    await kubectl(READY);
+    expect((await kubectl(GET_BLOCKS)).text).toBe(
+      "10.0.1.16/28 10.0.1.0/28 10.0.1.0/24 10.0.0.0/24 10.0.0.0/16",
+    );
+  },
+);
+
+test("cocoon-net delete says whether a finalizer keeps the pool", async () => {
   await using server = await startPoolsServer();
+  await using door = await socketDoor(server.operator.url);
   await using folder = await temporaryFolder();
-  const { kubectl } = server.operator;
-  await writeHierarchy(folder.path, order);
-  const apply = command.replace("DIR", folder.path);
-  for (const line of [apply, READY, apply])
-    expect(await kubectl(line)).toMatchObject({ exitCode: 0 });
-  expect((await kubectl(GET_BLOCKS)).text).toBe(BLOCKS);
+  await writeHierarchy(folder.path);
+  const cocoon = async (line: string) =>
+    (await runHere([...line.split(" "), "--server", door.path])).out;
+  await cocoon(`apply -f ${folder.path}/templates`);
+  expect(await cocoon("delete ippool c-root --dry-run")).toContain("marked for deletion");
+  expect(await cocoon(`delete -f ${folder.path}/templates`)).toContain("ippool/c-root deleted");
+  expect(server.left()).toEqual([]);
 });
 
 test.each(["apply", "apply --server-side", "create"])(

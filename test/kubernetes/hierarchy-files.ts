@@ -6,6 +6,7 @@ import { stringify } from "yaml";
 import { claimManifest, poolManifest } from "#test/kit/manifests.ts";
 
 const waitForPool = true;
+const finalizers = ["ipam.cocoonstack.io/in-use"];
 /** Sorted by kind or by name, each object comes before its pool. */
 const HIERARCHY = [
   claimManifest("db", {
@@ -21,7 +22,9 @@ const HIERARCHY = [
   ),
   poolManifest("b-region", { parentPoolRef: { name: "c-root" }, prefixLength: 20, waitForPool }),
   poolManifest("c-root", { cidr: "10.32.0.0/16" }),
-];
+].map((one) =>
+  one.kind === "IPPool" ? { ...one, metadata: { ...one.metadata, finalizers } } : one,
+);
 export const GET_BLOCKS = "get ipclaims,ippools -o jsonpath={.items[*].status.allocatedCIDR}";
 export const BLOCKS = "10.32.0.64/28 10.32.0.0/28 10.32.0.0/24 10.32.0.0/20 10.32.0.0/16";
 

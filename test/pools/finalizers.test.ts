@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { startPoolsServer } from "#test/kit/pools-server.ts";
-import { consumersOf, from, requestsOf } from "./requests.ts";
+import { childOf, consumersOf, from, requestsOf } from "./requests.ts";
 
 const [DNS, BGP] = ["example.com/dns", "example.com/bgp"];
 
@@ -56,4 +56,37 @@ test("a claim expires at a time with an offset, and then waits for its finalizer
   await create("claim", "web", { ...from("main"), expiresAt }, { finalizers: [DNS] });
   await expect.poll(() => field("claim", "web", "metadata.deletionTimestamp")).toBeDefined();
   expect(await state("claim", "web")).toBe("10.0.0.0/28");
+});
+
+const IN_USE = "ipam.cocoonstack.io/in-use";
+
+test.each(consumersOf("zone"))(
+  "pools with the in-use finalizer are deleted after their last %s",
+  async (kind, spec) => {
+    await using server = await startPoolsServer();
+    const { create, remove, patch, field, state } = requestsOf(server.operator);
+    await create("pool", "main", { cidr: "10.0.0.0/24" }, { finalizers: [IN_USE, DNS] });
+    await create("pool", "zone", childOf("main"), { finalizers: [IN_USE] });
+    await create(kind, "a", spec);
+    for (const name of ["main", "zone", "zone"])
+      expect(await remove("pool", name)).toMatchObject({ status: 200, body: { kind: "IPPool" } });
+    const noFinalizers = { metadata: { finalizers: null } };
+    expect(await patch("pool", "zone", noFinalizers)).toMatchObject({ status: 409 });
+    expect(await create("pool", "again", { cidr: "10.0.0.0/24" })).toMatchObject({ status: 409 });
+    expect(await state(kind, "a")).toBe("10.0.0.0/32");
+    await remove(kind, "a");
+    await expect.poll(() => field("pool", "main", "metadata.finalizers")).toEqual([DNS]);
+    await patch("pool", "main", noFinalizers);
+    expect(server.left()).toEqual([]);
+  },
+);
+
+test("the in-use finalizer does not delay the deletion of an empty pool or of a claim", async () => {
+  await using server = await startPoolsServer();
+  const { create, remove } = requestsOf(server.operator);
+  await create("pool", "main", { cidr: "10.0.0.0/24" }, { finalizers: [IN_USE] });
+  await create("claim", "main", from("main"), { finalizers: [IN_USE] });
+  for (const kind of ["claim", "pool"] as const)
+    expect((await remove(kind, "main")).body).toMatchObject({ status: "Success" });
+  expect(server.left()).toEqual([]);
 });
