@@ -2,7 +2,8 @@
 // the server, and what Node's own client costs would be counted for it.
 
 import { once } from "node:events";
-import { type TLSSocket, connect } from "node:tls";
+import { type Socket, createConnection } from "node:net";
+import { connect } from "node:tls";
 
 export interface Answer {
   readonly status: number;
@@ -13,10 +14,10 @@ export interface Answer {
 }
 
 export class PoolsClient {
-  readonly #socket: TLSSocket;
+  readonly #socket: Socket;
   readonly #headers: string;
 
-  private constructor(socket: TLSSocket, headers: string) {
+  private constructor(socket: Socket, headers: string) {
     this.#socket = socket;
     this.#headers = headers;
   }
@@ -26,6 +27,13 @@ export class PoolsClient {
     const socket = connect({ host: hostname, port: Number(port), ca });
     await once(socket.setNoDelay().setEncoding("latin1"), "secureConnect");
     return new PoolsClient(socket, `Host: ${host}\r\nAuthorization: Bearer ${token}\r\n`);
+  }
+
+  static async connectPlain(url: string): Promise<PoolsClient> {
+    const { host, hostname, port } = new URL(url);
+    const socket = createConnection({ host: hostname, port: Number(port) });
+    await once(socket.setNoDelay().setEncoding("latin1"), "connect");
+    return new PoolsClient(socket, `Host: ${host}\r\n`);
   }
 
   /** One at a time. */

@@ -1,9 +1,9 @@
 // `node bench/pools-load.ts SHAPE URL FOLDER`: asks a server of pools as its operator, whose token and authority lie in FOLDER,
 // and prints as JSON what its clients felt. A process of its own: what the clients cost is not the server's.
+// Without FOLDER, the URL is that of an etcd.
 
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
-import { type Answer, PoolsClient } from "./pools-client.ts";
+import type { Answer, PoolsClient } from "./pools-client.ts";
+import { type Claim, PLATFORM, etcdTarget, serveTarget } from "./pools-targets.ts";
 
 /** Until both sides are compiled. */
 const WARM_MS = 3_000;
@@ -12,40 +12,15 @@ const POOLS = 5;
 const FILLED = 50_000;
 /** Claims that all clients have together. */
 const HELD = 100;
-const API = "/apis/ipam.cocoonstack.io/v1alpha1";
-const CLAIMS = `${API}/namespaces/default/ipclaims`;
-/** The platform's own, in an address. */
-const PLATFORM = "-";
 
 const [shape = "", url = "", folder = ""] = process.argv.slice(2);
-const token = readFileSync(join(folder, "operator.token"), "utf8").trim();
-const ca = readFileSync(join(folder, "ca.crt"));
-const connect = (): Promise<PoolsClient> => PoolsClient.connect(url, ca, token);
-const operator = await connect();
-
-interface Claim {
-  readonly name: string;
-  readonly pool: string;
-  readonly prefixLength: number;
-  readonly project?: string;
-}
-
-const makePool = (name: string, spec: object): Promise<Answer> =>
-  operator.ask("POST", `/projects/${PLATFORM}${API}/ippools`, { metadata: { name }, spec });
-
-const claim = (client: PoolsClient, { project = PLATFORM, ...asked }: Claim): Promise<Answer> =>
-  client.ask("POST", `/projects/${project}${CLAIMS}`, {
-    metadata: { name: asked.name },
-    spec: { poolRef: { name: asked.pool }, prefixLength: asked.prefixLength },
-  });
-
-const release = (client: PoolsClient, { name, project = PLATFORM }: Claim): Promise<Answer> =>
-  client.ask("DELETE", `/projects/${project}${CLAIMS}/${name}`);
+const { connect, makePool, claim, release } =
+  folder === "" ? etcdTarget(url) : await serveTarget(url, folder);
 
 type Task = (client: PoolsClient, name: string, number: number) => Promise<Answer>;
 
 /** So many clients, each asking again as soon as it is answered. */
-async function load(clients: number, status: number, task: Task): Promise<number[]> {
+async function load(clients: number, task: Task): Promise<number[]> {
   const connected = await Promise.all(Array.from({ length: clients }, connect));
   const from = performance.now() + WARM_MS;
   const times: number[] = [];
@@ -53,7 +28,6 @@ async function load(clients: number, status: number, task: Task): Promise<number
     for (let number = own; performance.now() < from + MEASURED_MS; number += 1) {
       const began = performance.now();
       const answer = await task(client, `c-${process.pid}-${own}-${number}`, number);
-      if (answer.status !== status) throw new Error(answer.text);
       if (began >= from) times.push(answer.took);
     }
   };
@@ -67,7 +41,7 @@ const held = new Map<string, Claim>();
 /** Claims, and gives back the oldest. */
 async function takeTurn(client: PoolsClient, asked: Claim): Promise<Answer> {
   const answer = await claim(client, asked);
-  const block = /"allocatedCIDR":"([^"]+)"/.exec(answer.text)?.[1] ?? "no block";
+  const { block } = answer;
   if (held.has(block)) throw new Error(`${block} was given twice`);
   held.set(block, asked);
   const [oldest] = held;
@@ -87,7 +61,7 @@ async function claims(clients: number): Promise<number[]> {
     const project = number % 10 === 0 ? "other" : PLATFORM;
     return takeTurn(client, { name, pool: `p${number % POOLS}`, prefixLength: 28, project });
   };
-  return load(clients, 201, task);
+  return load(clients, task);
 }
 
 /** Creates claims and keeps them all. */
@@ -103,7 +77,6 @@ async function fill(clients: number): Promise<number[]> {
         pool: "large",
         prefixLength: 32,
       });
-      if (answer.status !== 201) throw new Error(answer.text);
       times.push(answer.took);
     }
   };

@@ -4,6 +4,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import * as z from "zod/mini";
+import { startEtcd } from "#test/kit/etcd-server.ts";
 import { run } from "#test/kit/process.ts";
 import { type ServeProcess, startServe } from "#test/kit/serve-process.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
@@ -25,10 +26,24 @@ async function served(
   return { sample: () => measure(server), [Symbol.asyncDispose]: () => kept.disposeAsync() };
 }
 
-const load = async ({ url, files }: ServeProcess, shape: "claims" | "fill"): Promise<Figures> =>
+const ETCD = "etcd, only storing (no TLS)";
+type Server = Pick<ServeProcess, "url" | "files" | "pid" | "kill"> & {
+  start(): Promise<void> | void;
+};
+
+async function etcd(measure: (server: Server) => Promise<Figures>): Promise<Subject> {
+  const started = await startEtcd();
+  const [member] = started.members;
+  return {
+    sample: () => measure({ ...member, url: `http://${member.address}`, files: "" }),
+    [Symbol.asyncDispose]: () => started[Symbol.asyncDispose](),
+  };
+}
+
+const load = async ({ url, files }: Server, shape: "claims" | "fill"): Promise<Figures> =>
   z.parse(figures, JSON.parse(await run([process.execPath, LOAD, shape, url, files])));
 
-async function memory(server: ServeProcess): Promise<Figures> {
+async function memory(server: Server): Promise<Figures> {
   const mebibytes = async (field: string): Promise<number> => {
     const status = await readFile(`/proc/${server.pid()}/status`, "utf8");
     return Number(new RegExp(`^${field}:\\s+(\\d+)`, "m").exec(status)?.[1]) / 1_024;
@@ -51,7 +66,7 @@ export const poolsRows: readonly Row[] = [
     title: "A claim over TLS, 10 clients at full speed, embedded store",
     rounds: 3,
     ours: (dist) => served(dist, (server) => load(server, "claims")),
-    peers: {},
+    peers: { [ETCD]: () => etcd((server) => load(server, "claims")) },
     goals: { p95: atMost(8, "ms", (of) => of(OURS, "p95, ms")) },
   },
   {
@@ -59,7 +74,10 @@ export const poolsRows: readonly Row[] = [
     title: "Memory of the pools server with 50,000 claims, embedded store",
     rounds: 1,
     ours: (dist) => served(dist, memory),
-    peers: {},
-    goals: { "RSS 5 s after the last claim": atMost(250, "MiB", (of) => of(OURS, "RSS, MiB")) },
+    peers: { [ETCD]: () => etcd(memory) },
+    goals: {
+      "RSS 5 s after the last claim": atMost(250, "MiB", (of) => of(OURS, "RSS, MiB")),
+      "peak RSS": atMost(250, "MiB", (of) => of(OURS, "peak RSS, MiB")),
+    },
   },
 ];
