@@ -7,7 +7,7 @@ import { SECOND } from "#core/time.ts";
 
 const MIB = 1_048_576;
 /** Below this heap size, fewer collections are worth more than the memory. */
-const LARGE_HEAP = 96 * MIB;
+const LARGE_HEAP = 64 * MIB;
 const GROWTH_PERCENT = 25;
 /** The process is idle if it used less than this much CPU time in a second, in microseconds. */
 const IDLE_CPU = 20_000;
@@ -25,6 +25,8 @@ export function limitHeap(): Disposable {
       setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT}`);
       isLimited = true;
     }
+    // malloc keeps the pages of freed buffers.
+    if (isLimited) trimMalloc(0);
     const before = cpu;
     const { user, system } = process.threadCpuUsage();
     cpu = user + system;

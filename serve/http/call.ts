@@ -31,13 +31,17 @@ export interface Call extends Server, Place {
   readonly response: ServerResponse;
 }
 
-export function presenterOf({ texts, scope, resource, form, query, now }: Call): Presenter {
+export function presenterOf(
+  { texts, scope, resource, form, query, now }: Call,
+  { cache = true } = {},
+): Presenter {
   const { project } = scope.caller;
   const of = (item: Item): ObjectTexts => (isForeign(project, item) ? texts.forOthers : texts);
   return createPresenter(
     {
       shown: (_, item) => of(item).shown(resource, item),
-      text: (_, item) => of(item).text(resource, item),
+      text: (_, item) =>
+        cache ? of(item).text(resource, item) : JSON.stringify(of(item).shown(resource, item)),
     },
     resource,
     { form, now, included: includedOf(query.get("includeObject")) },

@@ -115,5 +115,6 @@ export function sendItem(
   warnings: ReadonlySet<string>,
 ): void {
   if (warnings.size > 0) call.response.setHeader("Warning", [...warnings].map(warningText));
-  sendText(call.response, code, presenterOf(call).single(item));
+  // Caching every written object would fill the old generation of the heap with garbage.
+  sendText(call.response, code, presenterOf(call, { cache: false }).single(item));
 }

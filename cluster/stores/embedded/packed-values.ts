@@ -54,7 +54,8 @@ export class PackedValues {
       if (size >= BLOCK) break;
     }
     const text = JSON.stringify(slots.map(({ data }) => data));
-    const block = deflateRawSync(text, { level: 1 }).toString("latin1");
+    // zlib keeps its last output chunk until the next full garbage collection.
+    const block = deflateRawSync(text, { level: 1, chunkSize: 1_024 }).toString("latin1");
     for (const [index, slot] of slots.entries()) {
       slot.data = block;
       slot.index = index;
