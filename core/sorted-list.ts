@@ -22,21 +22,29 @@ export class SortedList<Key, Value extends Key> {
     return value !== undefined && this.#compare(value, key) === 0 ? value : undefined;
   }
 
-  /** In the place of the one with the same key. */
-  put(value: Value): void {
+  /** In the place of the one with the same key, which it returns. */
+  put(value: Value): Value | undefined {
     const { chunk, at } = this.#chunkFor(value);
     const place = this.#placeIn(chunk, value);
     const before = chunk[place];
-    if (before !== undefined && this.#compare(before, value) === 0) chunk[place] = value;
-    else chunk.splice(place, 0, value);
+    if (before !== undefined && this.#compare(before, value) === 0) {
+      chunk[place] = value;
+      return before;
+    }
+    chunk.splice(place, 0, value);
     if (chunk.length > MAX_CHUNK) this.#chunks.splice(at + 1, 0, chunk.splice(MAX_CHUNK / 2));
+    return undefined;
   }
 
-  delete(key: Key): void {
-    if (this.find(key) === undefined) return;
+  /** Returns the removed value. */
+  delete(key: Key): Value | undefined {
     const { chunk, at } = this.#chunkFor(key);
-    chunk.splice(this.#placeIn(chunk, key), 1);
+    const place = this.#placeIn(chunk, key);
+    const value = chunk[place];
+    if (value === undefined || this.#compare(value, key) !== 0) return undefined;
+    chunk.splice(place, 1);
     if (chunk.length === 0 && this.#chunks.length > 1) this.#chunks.splice(at, 1);
+    return value;
   }
 
   /** Those at the key and behind it, as long as nothing changes. */

@@ -24,19 +24,16 @@ export class Entries {
   }
 
   put({ key, value, revision }: Entry): void {
-    this.#forget(key);
     const stored = { key, revision, data: "", index: 0 };
+    this.#forget(this.#entries.put(stored));
     this.#values.write(stored, value);
-    this.#entries.put(stored);
   }
 
   delete(key: string): void {
-    this.#forget(key);
-    this.#entries.delete({ key });
+    this.#forget(this.#entries.delete({ key }));
   }
 
-  #forget(key: string): void {
-    const stored = this.#entries.find({ key });
+  #forget(stored: Stored | undefined): void {
     if (stored !== undefined) this.#values.forget(stored);
   }
 
