@@ -11,6 +11,8 @@ export interface Disk {
   list(): Promise<readonly string[]>;
   /** Undefined when there is no such file. */
   read(name: string): Promise<Buffer | undefined>;
+  /** Reads from position `at`, and returns the filled part of `into`: less where the file ends, nothing if it is missing. */
+  readPart(name: string, at: number, into: Buffer): Promise<Buffer>;
   /**
    * Makes a file of `size` zeros, in the place of an older one, or leaves none. Its bytes are on disk when this resolves, its
    * name after the next {@link replace}. `synchronous`: so is each later write when it ends.
@@ -38,6 +40,11 @@ export const folderDisk = (path: string): Disk => ({
   list: () => absentIsUndefined(readdir(path)).then((names = []) => names),
   // In one go: readFile comes back for each half megabyte.
   read: (name) => readBytes(join(path, name), Infinity),
+  async readPart(name, at, into) {
+    await using file = await absentIsUndefined(open(join(path, name), "r"));
+    const read = await file?.read(into, 0, into.length, at);
+    return into.subarray(0, read?.bytesRead ?? 0);
+  },
   async create(name, size, synchronous) {
     try {
       await writeZeros(join(path, name), size);

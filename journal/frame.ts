@@ -34,8 +34,9 @@ export function encodeFrame(
   mark: Buffer,
   { index, flushed }: Pick<Frame, "index" | "flushed">,
   body: Buffer,
+  into: Buffer = Buffer.allocUnsafe(HEADER_BYTES + body.length),
 ): Buffer {
-  const frame = Buffer.allocUnsafe(HEADER_BYTES + body.length);
+  const frame = into.subarray(0, HEADER_BYTES + body.length);
   frame.writeUInt32LE(body.length, 0);
   mark.copy(frame, MARK_AT);
   frame.writeUInt32LE(index, INDEX_AT);

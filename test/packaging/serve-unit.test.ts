@@ -8,6 +8,7 @@ import { run } from "#test/kit/process.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
 import { confinementOf } from "./confinement.ts";
+import { commandsBySection } from "./guide-page.ts";
 import { listenForNotifications } from "./notifications.ts";
 import { NOTIFY_SOCKET, serviceHost } from "./service-host.ts";
 import { parseUnit } from "./unit-file.ts";
@@ -40,7 +41,14 @@ test("the installed server serves under it, is copied meanwhile, and has again w
   await using folder = await temporaryFolder();
   await using net = await namespaces("node");
   await using host = await serviceHost(net.node, folder.path);
-  await host.exec(["/usr/lib/cocoon-net/cocoon-net", "install", "--serve"]);
+  const [install = "", reload, enable, ...connect] =
+    (await commandsBySection("pools.md")).get("Start the server") ?? [];
+  await host.exec(["sh", "-c", install]);
+  // No systemd runs here: `start` below does this.
+  expect([reload, enable]).toEqual([
+    "systemctl daemon-reload",
+    "systemctl enable --now cocoon-net-serve",
+  ]);
   await host.exec(["test", "-f", "/etc/systemd/system/cocoon-net-serve.service"]);
   // systemd makes them before it starts the service.
   await host.exec(["mkdir", "-p", "/var/lib/cocoon/net/serve"]);
@@ -61,6 +69,8 @@ test("the installed server serves under it, is copied meanwhile, and has again w
   const cocoon = (...words: string[]) => host.exec(["cocoon-net", ...words]);
   {
     await using server = await start();
+    const script = ["cd /var", ...connect, 'stat -c %a "$KUBECONFIG"', 'cat "$KUBECONFIG"'];
+    expect(await host.exec(["sh", "-ec", script.join("\n")])).toMatch(/^600\n.*server: https:/s);
     const applied = await host.attempt(["cocoon-net", "apply", "-f", "-"], POOL);
     expect(applied.stderr).toBe("");
     expect(await cocoon("claim", "main", "--length", "28", "--name", "one")).toContain(
