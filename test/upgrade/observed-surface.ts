@@ -1,5 +1,7 @@
 // The part of the public surface that only a running node shows: JSON output, files and metrics.
 
+import { join } from "node:path";
+import { askSocket } from "#test/kit/broker-process.ts";
 import { client } from "#test/kit/client-packet.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
 import { addNode, applyPool, openSite } from "./site.ts";
@@ -40,6 +42,10 @@ export async function observedSurface(build: string, backend?: string): Promise<
   for (const command of ["status", "leases", "conflist", "fsck", "doctor"]) await record(command);
   await record("why", ip);
   entries.push(...metricEntries("daemon", String((await broker.ask("GET", "/metrics")).body)));
+  await record("reserve", `--mac ${client(2)}`);
+  const control = join(node.folder, "control.sock");
+  const { status } = await askSocket(control, "DELETE", `/v1/leases/${client(1)}`);
+  entries.push(`route control.sock DELETE /v1/leases/{MAC} ${status}`);
   await broker.stop();
   await record("teardown", "--dry-run");
   return entries;
@@ -49,7 +55,7 @@ export async function observedSurface(build: string, backend?: string): Promise<
 const VARYING =
   /\.(content|warnings|problems|differences|dropped|history|hint|next|ledger\.detail)$/;
 
-function jsonEntries(value: unknown, path: string): readonly string[] {
+export function jsonEntries(value: unknown, path: string): readonly string[] {
   if (value === null || VARYING.test(path)) return [];
   if (Array.isArray(value)) return value.flatMap((item) => jsonEntries(item, `${path}[]`));
   if (/^json doctor .*\.check$/.test(path)) return [`${path} ${JSON.stringify(value)}`];

@@ -2,6 +2,7 @@
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { DIST } from "#test/kit/broker-process.ts";
+import { cloudSurface } from "./cloud-surface.ts";
 import { declaredSurface } from "./declared-surface.ts";
 import { observedSurface } from "./observed-surface.ts";
 
@@ -16,7 +17,11 @@ export const listedSurface = (): readonly string[] =>
     .filter((line) => /^[a-z]/.test(line));
 
 export const currentSurface = async (): Promise<ReadonlySet<string>> =>
-  new Set([...declaredSurface(), ...(await observedSurface(DIST, "etcd"))]);
+  new Set([
+    ...declaredSurface(),
+    ...(await observedSurface(DIST, "etcd")),
+    ...(await cloudSurface()),
+  ]);
 
 if (import.meta.main) {
   // Two runs, so that a field which appears by chance is not listed.
