@@ -109,7 +109,12 @@ test.each(["From the .deb", "From a clone"] as const)("%s", async (way) => {
   const root = join(folder.path, "root");
   await prepareRoot(root, way);
   await using machine = await bootMachine(root, net.lab);
-  const sh = (script: string) => machine.sh(script);
+  const sh = (script: string) =>
+    machine.sh(script).catch(async (error: unknown) => {
+      // The disk is deleted with the test, so print the journal now.
+      await machine.sh("journalctl -q -n 30 -u cocoon-net");
+      throw error;
+    });
   const section = async (heading: string) =>
     (await commandsOf(heading)).filter((command) => !isPreparation(command)).join("; ");
   const install = async (from: string) =>
@@ -155,6 +160,8 @@ test.each(["From the .deb", "From a clone"] as const)("%s", async (way) => {
 
   machine.reboot();
   await booted();
+  // On a busy host the first start may time out, and systemd tries again.
+  await sh("timeout 600 sh -c 'until systemctl -q is-active cocoon-net; do sleep 5; done'");
   expect(await expectWorkingNode()).toBe(guestAddress);
 
   const plugin = {
