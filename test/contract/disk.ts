@@ -18,6 +18,9 @@ export function diskContract(
     await file.flush();
     await file.close();
     expect(await disk.read("one")).toEqual(Buffer.from("\0\0\0\0abc\0\0xyz"));
+    expect(String(await disk.readPart("one", 4, Buffer.alloc(2)))).toBe("ab");
+    expect(String(await disk.readPart("one", 9, Buffer.alloc(100)))).toBe("xyz");
+    expect(await disk.readPart("missing", 0, Buffer.alloc(1))).toHaveLength(0);
   });
 
   contract("a file made anew has nothing of the one before", async (disk) => {

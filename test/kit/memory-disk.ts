@@ -61,6 +61,11 @@ export class MemoryDisk implements Disk {
     return Promise.resolve(file === undefined ? undefined : Buffer.from(file.bytes));
   }
 
+  readPart(name: string, at: number, into: Buffer): Promise<Buffer> {
+    const bytes = this.#names.get(name)?.bytes ?? Buffer.alloc(0);
+    return Promise.resolve(into.subarray(0, bytes.subarray(at).copy(into)));
+  }
+
   async create(name: string, size: number, synchronous: boolean): Promise<DiskFile> {
     const file: File = { bytes: Buffer.alloc(size), flushed: Buffer.alloc(0), pending: [] };
     this.#names.set(name, file);

@@ -70,6 +70,7 @@ export function failing(disk: Disk, fate: Fate): Disk {
   return {
     list: () => disk.list(),
     read: (name) => disk.read(name),
+    readPart: (name, at, into) => disk.readPart(name, at, into),
     replace: (name, content) => disk.replace(name, content),
     remove: (name) => disk.remove(name),
     async create(name, size, synchronous) {
