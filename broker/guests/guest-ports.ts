@@ -92,9 +92,10 @@ export class GuestPorts {
   sync(): void {
     const { macs, ports } = this.table.changed;
     for (const mac of macs) this.#syncMac(mac);
-    macs.clear();
+    // Clearing allocates, even where the set is empty.
+    if (macs.size > 0) macs.clear();
     for (const port of ports) this.#syncPort(port);
-    ports.clear();
+    if (ports.size > 0) ports.clear();
     this.#options.tables.flush();
   }
 
