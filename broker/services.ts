@@ -96,7 +96,10 @@ export function createServices(options: ServicesOptions): Services {
     effects,
     clock,
     bootId,
-    emit,
+    emit: (event) =>
+      event.event === "lease.bound" && event.owner.kind === "guest"
+        ? telemetry.recordSoon(event)
+        : emit(event),
     trouble,
     committed(cause, changes, milliseconds, inverses) {
       telemetry.metrics.commit("ok", changes.length, milliseconds / 1_000);

@@ -18,6 +18,8 @@ import { MINUTE, SECOND } from "#core/time.ts";
 const PROMPT_VERBS: ReadonlySet<Verb> = new Set(["REQUEST", "RELEASE", "FORGET"]);
 /** Milliseconds in which VMs that boot together share one write. */
 const PROMPT_SETTLE = 30;
+/** Further changes within this many milliseconds restart that wait, because the write would delay their VMs. */
+const PROMPT_EXTENSION = 40;
 /** Milliseconds between prompt writes for each row. The rest follows the processor time, not a slow disk's latency. */
 const REST_PER_ROW = 0.1;
 
@@ -66,6 +68,7 @@ export function createMirroring({
 }: MirroringOptions): Mirroring {
   let dirty: Verb[] = [];
   let rows = 0;
+  let settling: { readonly since: number; readonly timer: NodeJS.Timeout } | undefined;
   /** What the file holds; undefined, and read again, after a start and after a write that may have failed. */
   let inFile: MirrorMemory | undefined;
 
@@ -115,13 +118,21 @@ export function createMirroring({
 
   function touch(verbs: readonly Verb[]): void {
     for (const verb of verbs) if (!dirty.includes(verb)) dirty.push(verb);
+    if (!verbs.some((verb) => PROMPT_VERBS.has(verb))) return keeper.touch();
+    const now = performance.now();
+    if (settling === undefined)
+      settling = { since: now, timer: setTimeout(settled, PROMPT_SETTLE).unref() };
+    else if (now - settling.since <= PROMPT_EXTENSION) settling.timer.refresh();
+  }
+
+  function settled(): void {
+    settling = undefined;
     keeper.touch();
-    if (verbs.some((verb) => PROMPT_VERBS.has(verb))) prompt.touch();
+    prompt.touch();
   }
 
   const prompt = createKeeper({
     name: "prompt mirroring",
-    settle: PROMPT_SETTLE,
     async look(signal) {
       try {
         await flush();

@@ -31,6 +31,8 @@ export interface Telemetry {
   readonly metrics: Metrics;
   /** The one way in which a business event is told. */
   record(event: BusinessEvent): void;
+  /** {@link record} at the end of this turn of the event loop, so that replies go first. Events keep their order. */
+  recordSoon(event: BusinessEvent): void;
   /** Recent events, oldest first; of one address when `ip` is given. */
   recent(ip?: string): readonly RecordedEvent[];
   /** Calls back for each event from now on, until the answer is called. A listener must not throw. */
@@ -54,18 +56,41 @@ export function createTelemetry(options: {
   let next = 0;
   const listeners = new Set<Parameters<Telemetry["subscribe"]>[0]>();
   let clientOf: (event: BusinessEvent) => Client = () => ({});
-  const recent = () => [...ring.slice(next), ...ring.slice(0, next)];
+  const waiting: BusinessEvent[] = [];
+
+  function record(event: BusinessEvent): void {
+    recordWaiting();
+    const recorded = describe(event, options.now(), clientOf(event));
+    ring[next] = recorded;
+    next = (next + 1) % RECENT_EVENTS;
+    metrics.event(event);
+    const { at: _at, ...fields } = recorded;
+    log[levelOf(event)](fields, messageOf(event));
+    for (const listener of listeners) listener(recorded, event);
+  }
+
+  function recordWaiting(): void {
+    if (waiting.length === 0) return;
+    for (const event of waiting.splice(0)) {
+      try {
+        record(event);
+      } catch (thrown) {
+        log.warn(`the event ${event.event} could not be recorded: ${String(thrown)}`);
+      }
+    }
+  }
+
+  function recent(): RecordedEvent[] {
+    recordWaiting();
+    return [...ring.slice(next), ...ring.slice(0, next)];
+  }
+
   return {
     log,
     metrics,
-    record(event) {
-      const recorded = describe(event, options.now(), clientOf(event));
-      ring[next] = recorded;
-      next = (next + 1) % RECENT_EVENTS;
-      metrics.event(event);
-      const { at: _at, ...fields } = recorded;
-      log[levelOf(event)](fields, messageOf(event));
-      for (const listener of listeners) listener(recorded, event);
+    record,
+    recordSoon(event) {
+      if (waiting.push(event) === 1) setImmediate(recordWaiting);
     },
     identifyBy: (lookUp) => void (clientOf = lookUp),
     recent: (ip) => (ip === undefined ? recent() : recent().filter((event) => event["ip"] === ip)),

@@ -199,3 +199,14 @@ describe("the metrics", () => {
       expect(text).toContain(line);
   });
 });
+
+test("a deferred event is logged at the end of the turn, or before a later event", async () => {
+  const { telemetry, parsed } = start();
+  const logged = () => parsed().map(({ event }) => event);
+  telemetry.recordSoon(bound);
+  telemetry.record({ event: "lease.freed", ip: address });
+  telemetry.recordSoon(bound);
+  expect(logged()).toEqual(["lease.bound", "lease.freed"]);
+  await new Promise((resolve) => setImmediate(resolve));
+  expect(logged()).toEqual(["lease.bound", "lease.freed", "lease.bound"]);
+});

@@ -45,3 +45,24 @@ test.each([10, 700])(
     }
   },
 );
+
+test("VMs that keep coming postpone the write, but it begins within 90 ms", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+  const stop = new AbortController();
+  onTestFinished(() => {
+    stop.abort();
+    vi.useRealTimers();
+  });
+  const write = vi.fn<() => Promise<string>>(async () => "");
+  const { vms, mirroring } = servicesOn({ mirror: { ...noMirror, write } });
+  void mirroring.run(stop.signal);
+  await advance(20);
+  const writes: number[] = [];
+  for (let guest = 1; guest <= 9; guest++) {
+    const address = ip(`10.9.0.${guest + 1}`);
+    await vms.bind({ mac: mac(guest), ip: address, mode: "selecting", seconds: 3_600 });
+    await advance(10);
+    writes.push(write.mock.calls.length);
+  }
+  expect([writes[5], writes[8]]).toEqual([0, 1]);
+});
