@@ -1,4 +1,4 @@
-// One frame of a journal: what one flush wrote, checked as a whole. docs/ledger.md has the format.
+// One frame of a journal: what one flush wrote, checked as a whole. docs/architecture.md has the format.
 
 import { crc32 } from "node:zlib";
 

@@ -29,7 +29,9 @@ test.each([
       addPod(node, { id: "two", namespace: net.two }),
       addPod(node, { id: "three", namespace: net.three }),
     ]);
-    expect(await node.cocoonNet("restore", copy, "--dry-run")).toContain("0 were given to others");
+    expect(await node.cocoonNet("restore", copy, "--dry-run")).toContain(
+      "0 reassigned since the backup",
+    );
     const refused = await node.tryCocoonNet("restore", copy);
     expect(refused).toMatchObject({ code: 5, stderr: expect.stringContaining("systemctl stop") });
 

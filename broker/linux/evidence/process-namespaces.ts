@@ -136,8 +136,13 @@ function describeUnread({ unread, passedOver }: Reading): string | undefined {
     .slice(0, SHOWN)
     .map(([inode, process]) => `${inode} (process ${process})`);
   const more = unread.size > SHOWN ? ` and ${unread.size - SHOWN} more` : "";
-  const passed = passedOver > 0 ? `; ${passedOver} processes were not looked at` : "";
-  return `network namespaces have more addresses than are read: ${named.join(", ")}${more}${passed}; what else they have is unknown, and their containers count as alive: nsenter --net=/proc/<process>/ns/net ip address shows it`;
+  const gaps = [
+    ...(unread.size > 0
+      ? [`network namespaces have more addresses than are read: ${named.join(", ")}${more}`]
+      : []),
+    ...(passedOver > 0 ? [`${passedOver} processes were not looked at`] : []),
+  ];
+  return `the scan for addresses in use was incomplete: ${gaps.join("; ")}. The affected containers keep their leases. To inspect one: nsenter --net=/proc/<process>/ns/net ip address`;
 }
 
 /** Not loopback, link-local or multicast: those say nothing about who holds what. */
