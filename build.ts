@@ -29,6 +29,16 @@ const INSTALLED_NODE = "/usr/lib/cocoon-net/bin/node";
  * every process that is given one.
  */
 const NODE_FLAGS = "--min-semi-space-size=$young --max-semi-space-size=$young --expose-gc";
+/**
+ * By default V8 optimises a function after hundreds of calls, more than a node has VMs. TurboFan starts later, because it
+ * competes with a burst for processors. Each further background thread would keep its compiler memory while the broker is idle.
+ */
+const DAEMON_FLAGS = [
+  "--invocation-count-for-maglev=100",
+  "--minimum-invocations-after-ic-update=30",
+  "--invocation-count-for-turbofan=30000",
+  "--v8-pool-size=1",
+].join(" ");
 
 /**
  * Finds the bundle beside its own real file, and Node in the package or in the checkout. Variables that Node, its libraries or
@@ -48,8 +58,10 @@ self=$(readlink -f -- "$0") || exit 1
 folder=\${self%/*}
 young=4
 [ "$1" != serve ] || young=16
+tuning=
+[ "$1" != daemon ] || tuning="${DAEMON_FLAGS}"
 for node in "$folder/bin/node" "$folder/../node_modules/.bin/node" ${INSTALLED_NODE}; do
-  if [ -x "$node" ]; then exec "$node" ${NODE_FLAGS} "$folder/cocoon-net.mjs" "$@"; fi
+  if [ -x "$node" ]; then exec "$node" ${NODE_FLAGS} $tuning "$folder/cocoon-net.mjs" "$@"; fi
 done
 echo "cocoon-net: no Node 24 in $folder/bin, $folder/../node_modules/.bin or ${path.dirname(INSTALLED_NODE)}; install the package again, or run npm ci in the checkout" >&2
 exit 1
