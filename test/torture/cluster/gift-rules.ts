@@ -15,7 +15,17 @@ const inWords = ({ kind, machine, ip, mac }: Gift): string =>
 /** A machine was to get from its cloud what another one had. A store that was put back or emptied hears of that from the nodes first. */
 export function* clashes(history: readonly Event[]): Generator<string> {
   let [era, isTold] = [1, true];
+  const edits = new Set(
+    history.flatMap((one) => (one.kind === "edited" ? `${one.era} ${one.revision}` : [])),
+  );
   for (const event of history) {
+    // Deleting a moved address's key by hand loses the same fact as an emptied store.
+    if (
+      event.kind === "stored" &&
+      event.key.endsWith("-32") &&
+      edits.has(`${event.era} ${event.revision}`)
+    )
+      isTold = false;
     if (event.kind === "peace") isTold = true;
     if (event.kind === "read" && event.era !== era) [era, isTold] = [event.era, false];
     if (event.kind === "clash" && isTold) yield event.what;

@@ -56,6 +56,9 @@ export async function runRound(world: World, plan: readonly Step[]): Promise<rea
     await resuming;
     if (broken !== undefined) return [`${step.kind}: ${broken}`];
     await settleDown(world);
+    const violations = violationsOf(world.history.events);
+    if (violations.length > 0) return violations;
+    process.stderr.write(`passed: ${step.kind}\n`);
   }
   if (resets.length > 0) {
     for (const step of resets) {
