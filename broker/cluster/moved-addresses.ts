@@ -5,6 +5,7 @@ import { randomUUID } from "node:crypto";
 import type { Ip } from "#core/address/address.ts";
 import { type Prefix, isSingle, overlaps, prefixAddress } from "#core/address/prefix.ts";
 import { isSame } from "#core/cluster/move.ts";
+import { BrokerError } from "#core/errors.ts";
 import { capabilitiesOf } from "#core/platforms.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { parseBlock } from "#cluster/keys.ts";
@@ -59,8 +60,8 @@ export async function compareAddresses(
   }
   const own = doubtful.size === 0 ? new Set<Ip>() : await ownInCloud([...doubtful.keys()]);
   for (const [ip, { is, ...change }] of doubtful)
-    if (own.has(ip))
-      await store.transaction({
+    if (own.has(ip)) {
+      const { made } = await store.transaction({
         id: randomUUID(),
         conditions: [fence, { key: keys.single(ip), is }],
         changes: [
@@ -70,6 +71,9 @@ export async function compareAddresses(
           { key: keys.moves(ip) },
         ],
       });
+      // The home node may have claimed it while the cloud was asked. The caller compares again.
+      if (!made) throw new BrokerError("stale-call", `the owner of ${ip} changed meanwhile`);
+    }
   const others = new Set(elsewhere.map(({ ip }) => ip));
   return {
     lost: others.union(new Set(doubtful.keys())).difference(own),

@@ -5,9 +5,11 @@ import { type Ip, ip } from "#core/address/address.ts";
 import { parsePrefix } from "#core/address/prefix.ts";
 import type { Closed } from "#core/ports.ts";
 import { nodePool } from "#core/space/pool.ts";
+import { compareAddresses } from "#broker/cluster/moved-addresses.ts";
 import { createContainers } from "#broker/leasing/container-leases.ts";
 import { freeBlocks, markLeaving } from "#cluster/growth/further-blocks.ts";
 import { readBlocks } from "#cluster/registration.ts";
+import { put } from "#test/kit/central-client.ts";
 import { testCluster } from "#test/kit/central-store.ts";
 import { joinAs } from "#test/kit/join-as.ts";
 import { BOOT, container, mac, stamp } from "#test/core/lease-fixtures.ts";
@@ -70,4 +72,20 @@ test("a node that releases a disputed block leaves it with its recorded owner", 
   await markLeaving(cluster, one, [two.subnet]);
   await freeBlocks(cluster, one, [two.subnet]);
   expect(await readBlocks(cluster.store, cluster.keys)).toEqual(before);
+});
+
+test("a moved address's lost key is restored even if its home node claims it while the cloud is asked", async () => {
+  await using cluster = await testCluster();
+  const host = { ...(await joinAs(cluster, { node: "host" })), node: "host" };
+  const moved = ip("10.9.0.2");
+  const key = cluster.keys.single(moved);
+  const compare = (meanwhile?: () => Promise<unknown>) =>
+    compareAddresses(cluster, host, { home: [], away: [], strays: [moved] }, async (ips) => {
+      await meanwhile?.();
+      return new Set(ips);
+    });
+  const claim = () => put(cluster.store, key, JSON.stringify({ node: "home", epoch: 1 }));
+  await expect(compare(claim)).rejects.toMatchObject({ code: "stale-call" });
+  await compare();
+  expect((await cluster.store.get([key]))[0]?.value).toContain("host");
 });

@@ -135,6 +135,8 @@ export async function startMovingNode(
     while (!signal.aborted && !isDead) {
       looks++;
       await moves.look({ ...cluster, store: own }, joined).catch((thrown: Error) => {
+        // The broker looks again too.
+        if ("code" in thrown && thrown.code === "stale-call") return undefined;
         if (thrown.message !== "killed") throw thrown;
         isDead = death.stays;
         return isDead ? undefined : beginAnew();

@@ -78,6 +78,7 @@ export const everyday: Record<Everyday, (step: Step, world: World) => Verdict> =
       keys.pool(),
     ];
     const found = await Promise.all(lists.map((list) => readAll(store, list, MAX_ENTRIES)));
+    const moved = found.flatMap(({ entries }) => entries).filter(({ key }) => key.endsWith("-32"));
     const gone = found
       .flatMap(({ entries }) => entries)
       .filter(() => variant < 0.4 || world.random.chance(0.3));
@@ -94,7 +95,12 @@ export const everyday: Record<Everyday, (step: Step, world: World) => Verdict> =
       ]),
     );
     return unless(
-      () => own.flat().every((key) => view.has(key)),
+      () =>
+        own.flat().every((key) => view.has(key)) &&
+        moved.every(
+          ({ key, value }) =>
+            JSON.parse(view.get(key)?.value ?? "{}").node === JSON.parse(value).node,
+        ),
       "a living node's key is not restored",
     );
   },
