@@ -189,8 +189,8 @@ export const plantedInCore: readonly Planted[] = [
     edits: [
       edit(
         "core/decide/choose-address.ts",
-        "if (next !== undefined) return",
-        "if (next !== undefined && oldestCooling(ledger, ranges) === undefined) return",
+        "!ledger.isWithheld(ip)) return {",
+        "!ledger.isWithheld(ip) && oldestCooling(ledger, ranges) === undefined) return {",
       ),
     ],
   },

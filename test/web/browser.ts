@@ -27,7 +27,7 @@ export async function openBrowser({
 /** `faults` collects script errors, violations of the content policy and requests to other servers. */
 export async function openPage(browser: Browser, url: string) {
   const page = await browser.newPage({
-    viewport: { width: 1200, height: 860 },
+    viewport: { width: 1200, height: 600 },
     timezoneId: "UTC",
     locale: "en-GB",
     ignoreHTTPSErrors: true,
