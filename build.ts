@@ -9,6 +9,7 @@ import { compileScript, linkPlugin } from "#packaging/engine.ts";
 import { lazyBuiltins, withoutUnused } from "#packaging/lean-modules.ts";
 import { bundlePage } from "#packaging/web-page.ts";
 import { packageVersion } from "#packaging/package.ts";
+import { ArchiveNotFound, quickjsSources } from "#packaging/quickjs-source.ts";
 import { writeFileList } from "#packaging/tree.ts";
 
 const ROOT = import.meta.dirname;
@@ -118,14 +119,13 @@ async function buildNodePlugin(): Promise<void> {
 async function buildNativePlugin(): Promise<void> {
   const file = path.join(DIST, "cocoon-ipam");
   const compiler = cCompiler();
-  if (compiler === undefined) {
-    process.stdout.write(
-      "no C compiler: dist/cocoon-ipam is the bundle for Node; install musl-tools and gcc and build again for the native one\n",
-    );
-    installByRename(file, (unfinished) =>
-      fs.copyFileSync(path.join(DIST, "cocoon-ipam.mjs"), unfinished),
-    );
-    return;
+  if (compiler === undefined)
+    return useNodePlugin(file, "There is no C compiler. Install musl-tools and gcc.");
+  try {
+    quickjsSources();
+  } catch (error) {
+    if (error instanceof ArchiveNotFound) return useNodePlugin(file, error.message);
+    throw error;
   }
   const script = path.join(PARTS, "cocoon-ipam.js");
   const metafile = await bundle("plugin/host-quickjs.ts", script, {
@@ -137,6 +137,15 @@ async function buildNativePlugin(): Promise<void> {
   compileScript(compiler, script);
   installByRename(file, (unfinished) => linkPlugin(compiler, unfinished));
   report(file);
+}
+
+function useNodePlugin(file: string, reason: string): void {
+  process.stderr.write(
+    `warning: dist/cocoon-ipam runs on Node, so each CNI call is much slower than with the native plugin.\n${reason} Then build again.\n`,
+  );
+  installByRename(file, (unfinished) =>
+    fs.copyFileSync(path.join(DIST, "cocoon-ipam.mjs"), unfinished),
+  );
 }
 
 async function buildCommand(): Promise<void> {

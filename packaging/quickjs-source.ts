@@ -15,6 +15,9 @@ const COMPONENTS = ["main", "universe"];
 const APT_HELPER = "/usr/lib/apt/apt-helper";
 const DOWNLOAD_LIMIT_MS = 120_000;
 
+/** No mirror has the archive: the machine is offline, or its distribution ships another version. */
+export class ArchiveNotFound extends Error {}
+
 /** The folder of the unpacked sources. `QUICKJS_ARCHIVE` names a local copy of the archive, for builds without a network. */
 export function quickjsSources(): string {
   return cachedFolder(`quickjs-${QUICKJS_VERSION}`, (folder) => {
@@ -25,7 +28,8 @@ export function quickjsSources(): string {
   });
 }
 
-function download(file: string): string {
+/** Tries each apt mirror, and returns `file`. */
+export function download(file: string): string {
   const options = { stdio: "inherit", timeout: DOWNLOAD_LIMIT_MS } as const;
   for (const mirror of aptMirrors())
     for (const component of COMPONENTS) {
@@ -33,7 +37,7 @@ function download(file: string): string {
       const words = ["-qq", "-oAPT::Sandbox::User=root", "download-file", url, file];
       if (spawnSync(APT_HELPER, words, options).status === 0) return file;
     }
-  throw new Error(
+  throw new ArchiveNotFound(
     `No apt mirror of this machine has ${ARCHIVE}. Fetch it from Debian 13's quickjs source package and set QUICKJS_ARCHIVE to its path.`,
   );
 }

@@ -75,7 +75,7 @@ export function layOutFolder(folder: string, target = AMD64): void {
     put(join(folder, name), readFileSync(source), EXECUTABLES.has(name) ? 0o755 : 0o644);
   }
   if (!isElf(readFileSync(join(folder, "cocoon-ipam")))) {
-    throw new Error("dist/cocoon-ipam is not the native plugin; install gcc, then run make build");
+    throw new Error("dist/cocoon-ipam is not the native plugin; make build says why");
   }
   put(
     join(folder, "share/doc/cocoon-net/copyright"),
