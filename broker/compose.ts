@@ -162,9 +162,21 @@ async function setUp(host: Host, opened: AsyncDisposableStack) {
     opened,
   );
   const { routeKeeper, reconciler, fsck } = repair;
-  const { recorded, bootId } = host;
+  const { recorded, bootId, netlink } = host;
   const cluster = await wireCluster(
-    { config, recorded, served, pool, services, clock, bootId, health, telemetry, ...onBridge },
+    {
+      config,
+      recorded,
+      served,
+      pool,
+      services,
+      clock,
+      bootId,
+      netlink,
+      health,
+      telemetry,
+      ...onBridge,
+    },
     signal,
   );
   services.onDisagreement(() => {

@@ -1,11 +1,18 @@
 // Taking a node over as it is: a pool from flags and from what the machine shows, without any cloud call.
 
 import { capabilitiesOf } from "#core/platforms.ts";
-import { formatPrefix } from "#core/address/prefix.ts";
+import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
 import { type AddressSources, adoptedAddresses } from "./adopted-addresses.ts";
 import { type PoolRequest, settingsOf } from "./goal.ts";
 import type { LocalFacts } from "./local-facts.ts";
-import { LISTED_LIMIT, gatewayOf, refuse, refuseOverlap, subnetOf } from "./node-subnet.ts";
+import {
+  LISTED_LIMIT,
+  gatewayOf,
+  overlapsText,
+  refuse,
+  refuseOverlap,
+  subnetOf,
+} from "./node-subnet.ts";
 import { withRecorded } from "./recorded-choices.ts";
 import { newProvisioning, provisioningOf, withProvisioning } from "#state/provisioning-journal.ts";
 import { type PoolFile, blankPool, formatPoolFile } from "#state/pool-file.ts";
@@ -79,7 +86,11 @@ export function planAdoption(
   };
   return {
     size,
-    warnings: [...warningsOf(request, pool), ...warnings],
+    warnings: [
+      ...warningsOf(request, pool),
+      ...enclosingNetworks(subnet, request, facts),
+      ...warnings,
+    ],
     pool: cloud
       ? withProvisioning(pool, provisioningOf(existing) ?? newProvisioning("adopted"))
       : pool,
@@ -116,6 +127,20 @@ function warningsOf(request: AdoptionRequest, pool: PoolFile): readonly string[]
       "no secondary NIC without address is here: attach the ENIs by hand before packets can come in (docs/volcengine.md)",
     );
   return warnings;
+}
+
+/** Not refused, because an operator may have set a part of a LAN aside for the pool. */
+function enclosingNetworks(
+  subnet: Prefix,
+  { bridge }: AdoptionRequest,
+  { addresses }: AdoptionFacts,
+): readonly string[] {
+  return addresses
+    .filter(({ nic, cidr = "" }) => nic !== bridge && overlapsText(cidr, subnet))
+    .map(
+      ({ nic, cidr }) =>
+        `${formatPrefix(subnet)} is inside ${cidr} on ${nic}. Make sure that no host or DHCP server there uses these addresses`,
+    );
 }
 
 /** As recorded, once some are. On Volcengine packets come in by cards without an address; elsewhere there are none. */

@@ -21,6 +21,8 @@ export const LISTED_LIMIT = 65_536;
 export interface NicAddress {
   readonly nic: string;
   readonly ip: string;
+  /** The address with its prefix length. */
+  readonly cidr?: string;
 }
 
 /** The block of `--subnet`, or of the existing pool when `absent`. Throws `invalid-config`. */

@@ -2,7 +2,6 @@
 // Repeating a request finishes an interrupted one.
 
 import { readFile } from "node:fs/promises";
-import { networkInterfaces } from "node:os";
 import type { BlockAnswer, BlockRequest } from "#api/blocks.ts";
 import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
 import { BrokerError } from "#core/errors.ts";
@@ -23,7 +22,11 @@ import type { GrowingNode } from "./node-grower.ts";
 import { poolRecord } from "./pool-record.ts";
 import { takenIn } from "./pool-use.ts";
 
-type Node = GrowingNode & { readonly signal: AbortSignal };
+type Node = GrowingNode & {
+  readonly signal: AbortSignal;
+  /** In CIDR notation, also of links that are down or have no carrier. */
+  readonly hostAddresses: () => Promise<readonly string[]>;
+};
 type Membership = Pick<ClusterPart, "joined" | "view">;
 export type AddBlock = (request: BlockRequest) => Promise<BlockAnswer>;
 
@@ -64,7 +67,7 @@ async function addBlock(
   });
   if (named !== undefined && isOpen(file, named)) return answer(named, []);
   refuseImpossible(file, request, joined !== undefined);
-  if (named !== undefined) refuseOverlap(named, file, await hostNetworks());
+  if (named !== undefined) refuseOverlap(named, file, await hostNetworks(node));
   const { machine } = machineOf(file);
   if (named !== undefined && machine !== undefined) await refuseForeignAlias(file, named, signal);
   const steps = [...(joined ? ["store"] : []), ...(machine ? ["cloud"] : []), "pool.json"];
@@ -154,10 +157,8 @@ function refuseImpossible(
     );
 }
 
-const hostNetworks = async (): Promise<Parameters<typeof refuseOverlap>[2]> => ({
-  addresses: Object.values(networkInterfaces())
-    .flat()
-    .flatMap((address) => address?.cidr ?? []),
+const hostNetworks = async (node: Node): Promise<Parameters<typeof refuseOverlap>[2]> => ({
+  addresses: await node.hostAddresses(),
   routes: await readFile("/proc/self/net/route", "utf8"),
 });
 

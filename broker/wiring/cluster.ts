@@ -6,6 +6,8 @@ import { blockAdder, type AddBlock } from "#broker/cluster/add-block.ts";
 import { joinCluster, type ClusterNode, type ClusterPart } from "#broker/cluster/join-cluster.ts";
 import { nodeGrower, type GrowingNode } from "#broker/cluster/node-grower.ts";
 import { nodeReclaimer } from "#broker/cluster/node-reclaimer.ts";
+import { openLinks } from "#broker/linux/links.ts";
+import type { Netlink } from "#broker/linux/netlink/netlink.ts";
 import type { Services } from "#broker/services.ts";
 import type { Task } from "#broker/task.ts";
 
@@ -13,6 +15,7 @@ type ClusterParts = Omit<ClusterNode, "end"> &
   GrowingNode & {
     readonly config: Pick<Config, "store" | "reclaimer">;
     readonly services: Services;
+    readonly netlink: Netlink;
   };
 
 interface Cluster {
@@ -36,9 +39,13 @@ export async function wireCluster(parts: ClusterParts, signal: AbortSignal): Pro
     store !== undefined && config.reclaimer
       ? nodeReclaimer({ node: recorded.nodeName, clock, telemetry }, store)
       : undefined;
+  const hostAddresses = async (): Promise<readonly string[]> =>
+    (await openLinks(parts.netlink).observe()).flatMap(({ addresses }) =>
+      addresses.map(({ ip, length }) => `${ip}/${length}`),
+    );
   return {
     membership,
-    addBlock: blockAdder({ ...growing, signal }, membership, grower),
+    addBlock: blockAdder({ ...growing, signal, hostAddresses }, membership, grower),
     tasks: [membership, grower, reclaimer].filter((task) => task !== undefined),
   };
 }

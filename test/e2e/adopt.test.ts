@@ -22,6 +22,18 @@ test("adopt checks the host, the address list and the leases", async () => {
     "192.168.122.0/24",
   );
   expect(idle).toMatchObject({ code: 2, stderr: expect.stringContaining("in use on virbr0") });
+  // This block does not hold the link's own address, but other hosts on the link may have addresses in it.
+  const part = "192.168.122.128/25";
+  expect(await node.tryCocoonNet("pool", "add", part)).toMatchObject({
+    code: 5,
+    stderr: expect.stringContaining("192.168.122.1/24, a network of this host"),
+  });
+  expect(
+    await node.tryCocoonNet("adopt", "--platform", "local", "--dry-run", ...other, part),
+  ).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining(`warning: ${part} is inside 192.168.122.1/24 on virbr0`),
+  });
 
   const noMetadata = { COCOON_NET_VOLCENGINE_METADATA: "http://127.0.0.1:1" };
   const adopt = (...flags: string[]) =>
