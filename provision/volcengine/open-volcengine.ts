@@ -54,7 +54,9 @@ export function openVolcengine(options: VolcengineOptions): VolcengineCloud {
   const remote = new Map<string, Promise<Api>>();
   const openApi = async (region: string): Promise<Api> =>
     new Api({
-      send: await openTransport(environment["VOLCENGINE_ENDPOINT"]),
+      send: await openTransport(
+        environment["VOLCENGINE_ENDPOINT"] ?? environment["VOLCSTACK_ENDPOINT"],
+      ),
       region,
       credentials: openCredentials({
         environment,
@@ -97,7 +99,7 @@ function regionOf(
   { identity }: Pick<Scope, "identity">,
   environment: CloudOptions["environment"],
 ): { region: string; warnings: readonly string[] } {
-  const named = environment["VOLCENGINE_REGION"] ?? "";
+  const named = environment["VOLCENGINE_REGION"] ?? environment["VOLCSTACK_REGION"] ?? "";
   const own = identity["region"] ?? "";
   if (own === "" && named === "")
     throw failure(

@@ -96,6 +96,21 @@ describe("a person is told", () => {
       "VOLCENGINE_REGION is cn-shanghai, but this instance is in cn-beijing: cn-beijing is used",
     ]);
   });
+  it("the same with the older SDK's variables for endpoint and region", async () => {
+    const environment: Record<string, string | undefined> = {
+      VOLCSTACK_ACCESS_KEY_ID: ACCESS_KEY,
+      VOLCSTACK_SECRET_ACCESS_KEY: SECRET_KEY,
+      VOLCSTACK_REGION: "cn-shanghai",
+    };
+    await using node = await openNode({ environment });
+    expect((await node.init({ poolSize: 1 })).plan.warnings).toEqual([
+      expect.stringContaining("is cn-shanghai, but this instance is in cn-beijing"),
+    ]);
+    const { text } = await failure({
+      environment: { ...environment, VOLCENGINE_ENDPOINT: undefined, VOLCSTACK_ENDPOINT: "a/b" },
+    });
+    expect(text).toContain("a/b is not an endpoint");
+  });
   it("that a smaller type gives less, without calling that degraded", async () => {
     await using node = await openNode({ maxEnis: 3, maxIpsPerEni: 10 });
     const { plan, degraded, pool } = await node.init();

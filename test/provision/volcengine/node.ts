@@ -54,7 +54,7 @@ export const PROMPT = {
 };
 
 export interface NodeOptions extends StandardOptions {
-  readonly environment?: Readonly<Record<string, string>>;
+  readonly environment?: Readonly<Record<string, string | undefined>>;
   readonly nodeName?: string;
   readonly index?: number;
 }
