@@ -63,7 +63,8 @@ function parseConfig(content: string, path: string, wanted: string): FileCredent
   const { current, profiles, ...flat } = checked(configFile, jsonOf(content), path);
   const flatKeys = keysIn(flat, ["access_key_id", "secret_access_key", "session_token"], path);
   const name = wanted || (flatKeys === undefined ? current : "");
-  if (!profiles || (wanted === "" && !Object.hasOwn(profiles, name))) return flatKeys;
+  if (!profiles || name === "") return flatKeys;
+  if (wanted === "" && Object.keys(profiles).length === 0) return undefined;
   if (!Object.hasOwn(profiles, name))
     throw unusable(path, `it has no profile ${name}`, "name another with VOLCENGINE_PROFILE");
   const { "sts-expiration": expiry, ...profile } = checked(profileEntry, profiles[name], path);

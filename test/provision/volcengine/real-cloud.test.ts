@@ -107,6 +107,11 @@ it.each([
   await expect(keyOf({ VOLCENGINE_PROFILE: name }, CONFIG, PROFILES)).rejects.toThrow(reason);
 });
 
+it("refuses a current profile that the file lacks, and does not fall back to the role", async () => {
+  const misspelt = PROFILES.replace('"one"', '"One"');
+  await expect(keyOf({}, CONFIG, misspelt)).rejects.toThrow("no profile One");
+});
+
 it("uses the named role, unless the environment forbids roles", async () => {
   expect(await keyOf({ VOLCENGINE_PROFILE: "role" }, CONFIG, PROFILES)).toBe("role nodes");
   expect(await keyOf({ VOLCENGINE_ECS_METADATA: "other" })).toBe("role other");
