@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { type AuthClient, GoogleAuth, OAuth2Client } from "google-auth-library";
 import { type Environment, findCredentials } from "#provision/credentials.ts";
 import { failure, reasonOf } from "#provision/errors.ts";
+import { readBounded } from "#state/read-bounded.ts";
 import type { Metadata } from "./metadata.ts";
 
 /** One of these is enough to change something. */
@@ -13,6 +14,7 @@ export const changingScopes = [
   "https://www.googleapis.com/auth/cloud-platform",
 ];
 const WELL_KNOWN = "application_default_credentials.json";
+const MAX_BYTES = 1_024 * 1_024;
 
 export interface Credentials {
   readonly client: AuthClient;
@@ -20,7 +22,7 @@ export interface Credentials {
   readonly kind: "file" | "metadata";
 }
 
-/** A file is found and read by Google's library, in the same variables of the process. */
+/** Looks for a file where Google's libraries do. */
 export const findGkeCredentials = (
   environment: Environment,
   metadata: Metadata,
@@ -29,20 +31,28 @@ export const findGkeCredentials = (
   const named = environment["GOOGLE_APPLICATION_CREDENTIALS"] ?? "";
   return findCredentials({
     cloud: "Google",
-    environment: () => (named === "" ? undefined : ofFile(named)),
+    environment: () => (named === "" ? undefined : ofFile(named, environment)),
     file: async () => {
       const { CLOUDSDK_CONFIG, HOME = "/" } = environment;
       const known = join(CLOUDSDK_CONFIG ?? join(HOME, ".config/gcloud"), WELL_KNOWN);
-      return existsSync(known) ? ofFile(known) : undefined;
+      return existsSync(known) ? ofFile(known, environment) : undefined;
     },
     machine: async () => ({ kind: "metadata", client: ofMachine(metadata, signal) }),
     hint: "set GOOGLE_APPLICATION_CREDENTIALS",
   });
 };
 
-async function ofFile(file: string): Promise<Credentials> {
+async function ofFile(file: string, environment: Environment): Promise<Credentials> {
   try {
-    return { kind: "file", client: await new GoogleAuth({ scopes: changingScopes }).getClient() };
+    const text = await readBounded(file, MAX_BYTES);
+    if (text === undefined) throw new Error("there is no such file");
+    const auth = new GoogleAuth({ scopes: changingScopes });
+    // The library's own reader accepts only UTF-8 without a byte order mark.
+    auth.jsonContent = JSON.parse(text) || {};
+    const client = await auth.getClient();
+    const quotaProject = environment["GOOGLE_CLOUD_QUOTA_PROJECT"];
+    if (quotaProject) client.quotaProjectId = quotaProject;
+    return { kind: "file", client };
   } catch (thrown) {
     // What a parser says of a file may quote a key.
     const reason = thrown instanceof SyntaxError ? "it is not JSON" : reasonOf(thrown);

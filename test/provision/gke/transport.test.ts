@@ -17,6 +17,7 @@ import {
   type Silence,
   startHttpServer,
 } from "#test/clouds/shared/http-server.ts";
+import { savedForms } from "#test/kit/saved-forms.ts";
 
 const never = new AbortController().signal;
 const identity = { instance: "7", name: "node-1", zone: "z-a", project: "p" };
@@ -250,27 +251,30 @@ describe("credentials of a file", () => {
     expect((await failure(gke.access.observe(scope, never))).message).toContain(known);
   });
 
-  it("of a person need no scopes of the machine", async () => {
-    const file = join(folder, "key.json");
-    writeFileSync(
-      file,
-      JSON.stringify({
-        type: "authorized_user",
-        client_id: "c",
-        client_secret: "s",
-        refresh_token: "r",
-        universe_domain: "googleapis.com",
-      }),
-    );
-    vi.stubEnv("GOOGLE_APPLICATION_CREDENTIALS", file);
-    const environment = { GOOGLE_APPLICATION_CREDENTIALS: file };
-    const metadataServer = new Metadata({
-      host: "127.0.0.1:1",
-      timing: processTiming,
-      callDeadline: 10,
-    });
-    expect(await findGkeCredentials(environment, metadataServer, never)).toMatchObject({
-      kind: "file",
-    });
+  const person = JSON.stringify({
+    type: "authorized_user",
+    client_id: "c",
+    client_secret: "s",
+    refresh_token: "r",
+    universe_domain: "googleapis.com",
   });
+
+  it.each(savedForms(`${person}\n`))(
+    "of a person, saved as %s, need no scopes of the machine",
+    async (_form, bytes) => {
+      const file = join(folder, "key.json");
+      writeFileSync(file, bytes);
+      vi.stubEnv("GOOGLE_APPLICATION_CREDENTIALS", file);
+      const environment = { GOOGLE_APPLICATION_CREDENTIALS: file, GOOGLE_CLOUD_QUOTA_PROJECT: "q" };
+      const metadataServer = new Metadata({
+        host: "127.0.0.1:1",
+        timing: processTiming,
+        callDeadline: 10,
+      });
+      expect(await findGkeCredentials(environment, metadataServer, never)).toMatchObject({
+        kind: "file",
+        client: { credentials: { refresh_token: "r" }, quotaProjectId: "q" },
+      });
+    },
+  );
 });
