@@ -5,9 +5,11 @@ import { isStationMac, parseIp, parseMac } from "#core/address/address.ts";
 import type { MirrorEntry } from "#core/ports.ts";
 import type { Millis } from "#core/time.ts";
 import { type Steps, atOnce } from "#core/in-steps.ts";
+import { keyNormalizer } from "#core/written-values.ts";
 
 /** Faults that are told in words; the rest is counted. */
 const MAX_FAULTS_TOLD = 5;
+const normalizeKeys = keyNormalizer(["mac", "ip", "expiry"]);
 
 export interface MirrorRows {
   readonly entries: readonly MirrorEntry[];
@@ -70,7 +72,7 @@ export const encodeMirror = (entries: readonly MirrorEntry[]): string =>
 
 function readRow(row: unknown): MirrorEntry | string {
   if (typeof row !== "object" || row === null) return "not an object";
-  const fields = new Map<string, unknown>(Object.entries(row));
+  const fields = new Map<string, unknown>(Object.entries(normalizeKeys(row)));
   const mac = parseMac(textOf(fields.get("mac")));
   if (mac === undefined) return `mac ${shown(fields.get("mac"))} is no MAC address`;
   if (!isStationMac(mac)) return `mac ${mac} is no interface's address`;
@@ -103,11 +105,18 @@ function createTimeFormat(): (time: Millis) => string {
   };
 }
 
-/** RFC 3339 section 5.6, with as many digits of a second as Go writes (up to 9; what is below a millisecond is cut). */
+/**
+ * RFC 3339 section 5.6, with as many digits of a second as Go writes (up to 9; what is below a millisecond is cut).
+ * A blank for the T and an offset without a colon, as `date` prints them, are accepted too.
+ */
 function parseTime(text: string): Millis | undefined {
-  const parts = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d)$/i.exec(text);
+  const parts = /^(\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?(Z|[+-]\d\d:?\d\d)$/i.exec(
+    text,
+  );
   if (parts === null) return undefined;
   const [, seconds = "", fraction = "", zone = ""] = parts;
-  const time = Date.parse(`${seconds}.${fraction.padEnd(3, "0").slice(0, 3)}${zone}`.toUpperCase());
+  const time = Date.parse(
+    `${seconds.replace(" ", "T")}.${fraction.padEnd(3, "0").slice(0, 3)}${zone}`.toUpperCase(),
+  );
   return Number.isNaN(time) ? undefined : time;
 }

@@ -47,6 +47,7 @@ test.each([
   ["2026-11-21T10:00:00.123456789Z", Date.UTC(2026, 10, 21, 10, 0, 0, 123)],
   ["2026-11-21T10:00:00.5+02:00", Date.UTC(2026, 10, 21, 8, 0, 0, 500)],
   ["2026-11-21T10:00:00.000000001-05:30", Date.UTC(2026, 10, 21, 15, 30)],
+  ["2026-11-21 10:00:00+0530", Date.UTC(2026, 10, 21, 4, 30)],
   ["0001-01-01T00:00:00Z", Date.parse("0001-01-01T00:00:00Z")],
 ])("reads the expiry %s", (expiry, expected) => {
   const { entries: rows, faults } = decodeMirror(
@@ -56,6 +57,12 @@ test.each([
     rows: [{ mac, ip: "10.77.0.5", expiry: expected }],
     faults: [],
   });
+});
+
+test("reads keys in any letter case, as the Go version does", () => {
+  expect(
+    decodeMirror(bytesOf([{ MAC: mac, IP: "10.77.0.5", Expiry: "1970-01-01T00:00:01Z" }])),
+  ).toEqual({ entries: [{ mac, ip: "10.77.0.5", expiry: 1_000 }], faults: [] });
 });
 
 test("writes rows as JSON.stringify and toISOString would, whatever the order of the times", () => {
