@@ -43,14 +43,20 @@ export function parseCopyFile<About>(
   const about = parseHeader<About>(bytes.toString("utf8", 0, from));
   if (about?.kind !== copy.kind) throw unfitCopy(path, copy, `it is no ${copy.kind}`);
   if (about.format !== copy.format) throw newerCopy(path, `format ${about.format}`);
-  const to = bytes.lastIndexOf("\n", -2) + 1;
-  if (bytes.toString("utf8", to) !== `${digestOf(bytes.subarray(0, to))}\n`)
+  if (!isWhole(bytes))
     throw unfitCopy(
       path,
       copy,
       "it is cut short or was changed: its last line is not the SHA-256 of the others",
     );
-  return { about, from, to };
+  return { about, from, to: lastLineOf(bytes) };
+}
+
+const lastLineOf = (bytes: Buffer): number => bytes.lastIndexOf("\n", -2) + 1;
+
+function isWhole(bytes: Buffer): boolean {
+  const to = lastLineOf(bytes);
+  return bytes.toString("utf8", to) === `${digestOf(bytes.subarray(0, to))}\n`;
 }
 
 /** Its kind is looked at first, and the checksum says that we wrote the rest. */
@@ -96,10 +102,10 @@ export async function readCopyFile(path: string): Promise<Buffer> {
   throw fileFault(`cannot read ${path}`, new Error("there is no such file"));
 }
 
-/** `ssh -t` and PowerShell re-encode a copy on standard output. The checksum confirms the decoded text. */
+/** `ssh -t` and PowerShell re-encode a copy, and `$(…)` drops its last line end. The checksum confirms the decoded text. */
 function asWritten(bytes: Buffer): Buffer {
-  const isUnchanged = bytes.toString("utf8", 0, 2) === '{"' && !bytes.subarray(-2).includes("\r");
-  return isUnchanged ? bytes : Buffer.from(decodeText(bytes));
+  if (isWhole(bytes)) return bytes;
+  return Buffer.from(`${decodeText(bytes).trim()}\n`.replaceAll(/(?<! ) +\n/g, "\n"));
 }
 
 function absent(thrown: unknown): undefined {

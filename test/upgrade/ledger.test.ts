@@ -129,7 +129,13 @@ test.each([
 
 const BACKUP = fs.readFileSync(fixturePath("38001671/ledger.backup"), "utf8");
 
-test.each(savedForms(BACKUP))("a backup saved as %s keeps its content", async (_form, bytes) => {
+test.each([
+  ...savedForms(BACKUP),
+  ["text without the last line end", Buffer.from(BACKUP.trimEnd())],
+  ["text with mixed line ends", Buffer.from(BACKUP.replace("\n", "\r\n"))],
+  ["text with a blank after a line", Buffer.from(BACKUP.replace("\n", " \n"))],
+  ["text between empty lines", Buffer.from(`\n${BACKUP}\n`)],
+])("a backup saved as %s keeps its content", async (_form, bytes) => {
   const { at } = await state();
   fs.writeFileSync(at("backup"), bytes);
   expect((await readCopyFile(at("backup"))).toString()).toBe(BACKUP);
