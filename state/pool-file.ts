@@ -216,10 +216,18 @@ function ordered(fields: Readonly<Record<string, unknown>>): Record<string, unkn
 
 function parseJson(content: string, path: string): unknown {
   try {
-    return JSON.parse(content);
+    // A reviver makes parsing several times slower.
+    return JSON.parse(content, /[:,[]\s*-?\d{16}/.test(content) ? keepLongInteger : undefined);
   } catch (thrown) {
     throw invalid(path, `it is not JSON (${toBrokerError(thrown).message})`);
   }
+}
+
+/** Another program's field may hold a 64-bit ID. As a number, it would be written back with other digits. */
+function keepLongInteger(_key: string, value: unknown, context?: { source?: string }): unknown {
+  if (typeof value !== "number" || Math.abs(value) <= Number.MAX_SAFE_INTEGER) return value;
+  // TypeScript's libraries lack JSON.rawJSON.
+  return (JSON as JSON & { rawJSON(text: unknown): unknown }).rawJSON(context?.source);
 }
 
 function tell(issues: readonly z.core.$ZodIssue[]): string {

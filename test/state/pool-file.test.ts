@@ -56,6 +56,11 @@ test("it is read as the Go version reads it, and unknown fields are written back
   expect(written).not.toHaveProperty("dropCidrs");
 });
 
+test("a 64-bit number in an unknown field keeps its digits", () => {
+  const file = parsePoolFile(text.replace("{", '{"id": 7234017283807610123,'), "pool.json");
+  expect(formatPoolFile(file)).toContain('"id": 7234017283807610123');
+});
+
 test("a file keeps the mode that somebody gave it", async () => {
   await using folder = await temporaryFolder();
   const path = join(folder.path, "pool.json");
