@@ -213,22 +213,21 @@ export function defaultInWords(setting: Setting): string {
 }
 
 /** Text from flags and variables as the kind wants it; what cannot be read stays as it is, for the schema to refuse. */
-function valueFromText(setting: Setting, value: unknown): unknown {
+function valueFromText(setting: Setting, written: unknown): unknown {
+  // Kubernetes Secrets, YAML block scalars and CRLF environment files leave a line end after the value.
+  const value = typeof written === "string" ? written.trim() : written;
   switch (setting.kind) {
     case "switch":
       return typeof value === "string" || typeof value === "number"
         ? (parseSwitch(String(value)) ?? String(value).toLowerCase())
         : value;
     case "number":
-      if (typeof value !== "string") return value;
-      if (/^[0-9]{1,15}$/.test(value)) return Number(value);
-      return /seconds$/i.test(setting.key) ? (parseSeconds(value) ?? value) : value.toLowerCase();
+      return typeof value === "string" ? numberFromText(setting, value) : value;
     case "list":
       return (Array.isArray(value) ? value : [value]).flatMap((item: unknown) =>
         typeof item === "string"
           ? withoutJson(item)
-              .split(",")
-              .map((part) => part.trim())
+              .split(/[\s,]+/)
               .filter((part) => part !== "")
           : [item],
       );
@@ -241,6 +240,14 @@ function valueFromText(setting: Setting, value: unknown): unknown {
     default:
       return setting.kind satisfies never;
   }
+}
+
+/** A setting whose key ends in a unit of time also takes a duration. */
+function numberFromText({ key }: Setting, text: string): number | string {
+  if (/^[0-9]{1,15}$/.test(text)) return Number(text);
+  const unit = parseSeconds(`1${/(seconds|days)$/i.exec(key)?.[0] ?? ""}`);
+  const seconds = parseSeconds(text);
+  return unit === undefined || seconds === undefined ? text.toLowerCase() : seconds / unit;
 }
 
 /** Kubernetes has lists as JSON in its ConfigMaps, which become variables as they are. */

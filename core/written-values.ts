@@ -41,9 +41,11 @@ const UNIT_SECONDS: Readonly<Record<string, number>> = {
   w: 604_800,
 };
 
-/** Reads a duration such as `90s`, `1.5h` or `1h30m`, in seconds. Returns undefined for other text. */
+const UNIT_WORDS = /(?<=\d ?)(sec(ond)?|min(ute)?|h(ou)?r|day|week)s?/g;
+
+/** Reads a duration such as `90s`, `1.5h`, `1h30m` or `12 hours`, in seconds. Returns undefined for other text. */
 export function parseSeconds(text: string): number | undefined {
-  const written = text.toLowerCase();
+  const written = text.toLowerCase().replaceAll(UNIT_WORDS, (word) => word.charAt(0));
   if (!/^(\d{1,9}(\.\d{1,3})? ?[smhdw] ?){1,5}$/.test(written)) return undefined;
   let milliseconds = 0;
   for (const [, count, unit = ""] of written.matchAll(/([\d.]+) ?([smhdw])/g))

@@ -69,6 +69,7 @@ describe("spellings", () => {
   test.each([
     ["a repeated flag", { flags: { dropCidr: ["10.0.0.0/8", "192.168.0.0/16"] } }],
     ["a joined variable", { environment: { COCOON_NET_DROP_CIDR: "10.0.0.0/8, 192.168.0.0/16" } }],
+    ["text with blanks", { file: "drop-cidr: 10.0.0.0/8 192.168.0.0/16" }],
     ["a list in the file", { file: "drop-cidr: [10.0.0.0/8, 192.168.0.0/16]" }],
     ["text in the file", { file: "drop-cidr: 10.0.0.0/8,192.168.0.0/16" }],
   ] as const)("%s is a list", async (_what, input) => {
@@ -103,6 +104,14 @@ describe("spellings", () => {
     [
       { file: "skip-iptables: 1\ndurability: Relaxed" },
       { skipIptables: true, durability: "relaxed" },
+    ],
+    [
+      { file: "history-days: 2w\ndhcp: {leaseSeconds: 1 Hour 30 mins}" },
+      { historyDays: 14, dhcpLeaseSeconds: 5_400 },
+    ],
+    [
+      { environment: { COCOON_NET_STATE_DIR: "/srv/a\r" }, file: "socket: |\n  /run/b.sock\n" },
+      { stateDir: "/srv/a", socket: "/run/b.sock" },
     ],
     [{ flags: { guestIsolation: "Strict" } }, { guestIsolation: "strict" }],
     [{ flags: { caFile: "ca.pem" } }, { caFile: join(process.cwd(), "ca.pem") }],
@@ -169,6 +178,8 @@ describe("errors name their source", () => {
       "key bridge in /etc/cocoon-net/config.yaml",
     ],
     ["number", { flags: { poolSize: "many" } }, 'flag --pool-size: "many"'],
+    ["part of a day", { flags: { historyDays: "36h" } }, '"36h" is not a whole number'],
+    ["milliseconds", { file: "dhcp.leaseSeconds: 500ms" }, '"500ms" is not a number'],
     [
       "switch",
       { environment: { COCOON_NET_GUEST_ISOLATION: "perhaps" } },
