@@ -2,7 +2,7 @@
 
 import * as z from "zod/mini";
 import { asError } from "#core/errors.ts";
-import { isJsonObject, keyNormalizer } from "#core/written-values.ts";
+import { isJsonObject, keyNormalizer, parseSwitch } from "#core/written-values.ts";
 import { type CniFailure, cniCodes, failure } from "./failure.ts";
 import { ABSENT_VERSION, type CniVersion, describeVersions, parseCniVersion } from "./version.ts";
 
@@ -33,6 +33,16 @@ const address = text(MAX_ADDRESS_TEXT);
 const addresses = list(address, MAX_REQUESTED);
 const dnsList = z.nullish(list(text(MAX_DNS_TEXT), MAX_DNS_ENTRIES));
 const count = z.nullish(z.int().check(z.minimum(0)));
+/** Templates write a switch as "false" or 0. */
+const orSwitchWord = <Schema extends z.ZodMiniType>(schema: Schema) =>
+  z.pipe(
+    z.transform((value: unknown) =>
+      typeof value === "string" || typeof value === "number"
+        ? (parseSwitch(String(value)) ?? value)
+        : value,
+    ),
+    schema,
+  );
 
 export const rangeSchema = z.object({
   subnet: address,
@@ -68,9 +78,9 @@ export const ipamSchema = z.object({
   routes: z.nullish(list(routeSchema, MAX_ROUTES)),
   resolvConf: z.nullish(text(MAX_PATH)),
   dns: z.nullish(dnsSchema),
-  sticky: z.nullish(z.union([z.boolean(), text(MAX_STICKY_NAME)])),
-  strict: z.nullish(z.boolean()),
-  statusOnExhaustion: z.nullish(z.boolean()),
+  sticky: z.nullish(orSwitchWord(z.union([z.boolean(), text(MAX_STICKY_NAME)]))),
+  strict: z.nullish(orSwitchWord(z.boolean())),
+  statusOnExhaustion: z.nullish(orSwitchWord(z.boolean())),
   waitSeconds: z.nullish(z.number().check(z.minimum(0), z.maximum(MAX_WAIT_SECONDS))),
 });
 /** What a runtime puts there for the capabilities of the plugin that asks us. */

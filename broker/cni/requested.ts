@@ -50,8 +50,7 @@ export function stickyName(
   const namespace = args.podNamespace ?? "";
   const own = args.podName === undefined ? containerId : `${namespace}/${args.podName}`;
   if (annotation === undefined) {
-    const written = conf.ipam.sticky;
-    const sticky = typeof written === "string" ? (parseSwitch(written) ?? written) : written;
+    const { sticky } = conf.ipam;
     if (typeof sticky === "string")
       return sticky === "" ? undefined : checkName(sticky, "ipam.sticky");
     return sticky === true ? own : undefined;

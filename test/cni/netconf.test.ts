@@ -111,7 +111,7 @@ describe("bad confs are code 7", () => {
     [{ ipam: null }, "IPAM config missing 'ipam' key"],
     [{ ipam: { routes: [{ gw: "10.0.0.1" }] } }, "ipam.routes.0.dst: expected string"],
     [{ ipam: { ranges: [{ subnet: "10.0.0.0/24" }] } }, "ipam.ranges.0: expected array"],
-    [{ ipam: { strict: "yes" } }, "ipam.strict: expected boolean"],
+    [{ ipam: { strict: "perhaps" } }, "ipam.strict: expected boolean"],
     [
       { ipam: { routes: Array.from({ length: 1025 }, () => ({ dst: "0.0.0.0/0" })) } },
       "ipam.routes: more than 1024",

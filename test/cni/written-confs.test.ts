@@ -1,6 +1,7 @@
 // Confs written for other plugins or by hand: every key is honoured or reported.
 
 import { expect, test } from "vitest";
+import { parseNetconf } from "#broker/cni/netconf.ts";
 import { addressesOf, brokerFixture, callBody, errorOf, successOf } from "./broker-fixture.ts";
 
 const add = (conf: object | string) => brokerFixture().cni.handle(callBody("ADD", conf));
@@ -47,6 +48,16 @@ test.each([
     exitCode: 0,
     stderr: `cocoon-ipam: warning: ${warning}\n`,
   });
+});
+
+test.each([
+  ["False", false],
+  [0, false],
+  ["yes", true],
+  [1, true],
+])("every switch reads %j as %j", (written, meant) => {
+  const ipam = (value: unknown) => ({ sticky: value, strict: value, statusOnExhaustion: value });
+  expect(parseNetconf({ ipam: ipam(written) })).toEqual({ ipam: ipam(meant) });
 });
 
 test("strict accepts the plugin's retry of a call, and refuses a second call", async () => {
