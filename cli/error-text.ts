@@ -4,7 +4,7 @@ import { BrokerError, toBrokerError } from "#core/errors.ts";
 
 /** Read from the raw words, because a usage error leaves the command line unparsed. */
 export const wantsData = (argv: readonly string[]): boolean =>
-  / (-o ?|--output[ =])(json|yaml)( |$)/.test(argv.join(" "));
+  / (-o ?|--output[ =])(json|yaml)( |$)/i.test(argv.join(" "));
 
 /** One line of JSON is also YAML. */
 export function errorText({ code, message, details, hint }: BrokerError, asData: boolean): string {

@@ -1,6 +1,6 @@
 // One command line, and what an error looks like.
 
-import { Command, CommanderError } from "commander";
+import { Command, CommanderError, type Option } from "commander";
 import { daemonCommand } from "#cli/commands/daemon.ts";
 import { logsToJournal } from "#config/journal-stream.ts";
 import { BrokerError } from "#core/errors.ts";
@@ -41,6 +41,7 @@ async function programFor(name: string | undefined, context: Context): Promise<C
 /** It and all its commands write to the terminal, and leave the exit code to {@link runCommandLine}. */
 function connect(program: Command, terminal: Terminal, asData: boolean): void {
   for (const command of everyCommand(program)) {
+    command.options.forEach(ignoreCaseOfChoices);
     command
       .exitOverride()
       .showSuggestionAfterError()
@@ -60,4 +61,12 @@ function connect(program: Command, terminal: Terminal, asData: boolean): void {
           ),
       });
   }
+}
+
+function ignoreCaseOfChoices(option: Option): void {
+  const { argChoices, parseArg } = option;
+  if (argChoices === undefined || parseArg === undefined) return;
+  option.argParser((text: string, before: unknown) =>
+    parseArg(argChoices.find((choice) => choice === text.toLowerCase()) ?? text, before),
+  );
 }

@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import { buildProgram } from "#cli/program.ts";
 import { withoutSwitchValues } from "#cli/switch-values.ts";
 import { processContext } from "#cli/context.ts";
+import { runHere } from "./run-here.ts";
 
 const program = () => buildProgram(processContext());
 
@@ -16,4 +17,9 @@ test.each([
 ])("adopt %s", (word, kept) => {
   const argv = ["node", "cocoon-net", "adopt", word];
   expect(withoutSwitchValues(program(), argv)).toEqual([...argv.slice(0, 3), ...kept]);
+});
+
+test("a flag's choices are accepted in any letter case", async () => {
+  const { err } = await runHere(["leases", "--state=Cooling", "-o", "JSON", "--config=/nowhere"]);
+  expect(JSON.parse(err)).toMatchObject({ message: "config file /nowhere does not exist" });
 });
