@@ -59,6 +59,10 @@ async function read(path: string): Promise<string> {
       cause,
     });
   });
+  if (text?.trim() === "")
+    throw new BrokerError("invalid-config", `${path} is empty`, {
+      hint: "name the right file with --token-file or --ca",
+    });
   if (text !== undefined) return text;
   throw new BrokerError("not-ready", `${path} is not there`, {
     hint: "the server creates its token and certificate at its first start: systemctl enable --now cocoon-net-serve",

@@ -61,4 +61,9 @@ test("without a server that kubectl can reach it prints nothing but what to do",
     out: "",
     err: expect.stringContaining("/nowhere is not there"),
   });
+  await writeFile(file("alice.token"), "\n");
+  expect(await kubeconfig("--token-file", file("alice.token"))).toMatchObject({
+    out: "",
+    err: expect.stringContaining("alice.token is empty"),
+  });
 });
