@@ -217,8 +217,11 @@ function headOf({ xid, flags, chaddr, relay }: DhcpRequest, fields: readonly Opt
 function refusal(request: DhcpRequest, serverId: Ip, reason: string): Answer {
   const fields = replyFields(request, serverId, [fieldOf(options.message, reason)]);
   const head = headOf(request, fields);
+  // RFC 2131 4.1 requires a broadcast. systemd-networkd renews on a socket that is bound to its address, which receives none.
+  const isRenewing = request.type === "request" && request.mode === "renewing";
+  const copy = isRenewing && request.source === request.ciaddr ? { copyTo: request.ciaddr } : {};
   if (request.relay === undefined)
-    return { reply: { ...head, type: "nak" }, destination: { kind: "everyone" } };
+    return { reply: { ...head, type: "nak" }, destination: { kind: "everyone", ...copy } };
   // The relay is to broadcast it: the client may have no usable address (RFC 2131 4.3.2).
   const reply: DhcpReply = { ...head, type: "nak", flags: request.flags | BROADCAST_FLAG };
   return { reply, destination: { kind: "relay", ip: request.relay.ip } };

@@ -6,8 +6,8 @@ import type { Ip, Mac } from "#core/address/address.ts";
 export type Destination =
   /** To port 68 of this address, in a frame to the reply's own chaddr: no neighbour is asked and no port flooded. */
   | { readonly kind: "guest"; readonly ip: Ip }
-  /** To port 68 of every station on the bridge. */
-  | { readonly kind: "everyone" }
+  /** To port 68 of every station on the bridge. With `copyTo`, a second datagram goes to the guest at that address. */
+  | { readonly kind: "everyone"; readonly copyTo?: Ip }
   /** To port 67 of the relay. */
   | { readonly kind: "relay"; readonly ip: Ip };
 

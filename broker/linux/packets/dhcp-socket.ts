@@ -126,6 +126,8 @@ class BridgeSocket implements DhcpSocket {
     const mac = everyone ? EVERY_STATION : reply.subarray(CHADDR, CHADDR + 6);
     opened.outbox.add(mac, (datagram) => writeDatagram(datagram, flow, reply));
     this.#flushSoon();
+    if (everyone && destination.copyTo !== undefined)
+      this.send(reply, { kind: "guest", ip: destination.copyTo });
   }
 
   async reopen(): Promise<void> {
@@ -195,6 +197,9 @@ class BridgeSocket implements DhcpSocket {
     await new Promise<void>((resolve) => opened.udp.close(() => resolve()));
   }
 }
+
+/** Throws if another DHCP server listens on the bridge. */
+export const checkDhcpPort = (bridge: string): void => closeSocket(boundTo(bridge, false));
 
 /** A descriptor on port 67 of that bridge alone. Without SO_REUSEADDR: a second server on the bridge is refused. */
 function boundTo(bridge: string, allowRelay: boolean): number {
