@@ -43,6 +43,14 @@ export class AdditionalMacs {
     this.#isSaved = false;
   }
 
+  /** The additional MAC is now the first of its VM, and the former first is an additional one. */
+  promote(mac: Mac): void {
+    const former = this.#firstOf.get(mac);
+    if (former === undefined) return;
+    for (const [other, first] of this.#firstOf) if (first === former) this.note(other, mac);
+    this.note(former, mac);
+  }
+
   /** Writes the file if it is outdated, without the MACs that hold no address any more. */
   async save(isKnown: (mac: Mac) => boolean): Promise<void> {
     if (this.#isSaved) return;

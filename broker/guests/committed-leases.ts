@@ -11,6 +11,10 @@ export class CommittedLeases {
     return this.#byMac.get(mac) ?? [];
   }
 
+  macOf(ip: Ip): Mac | undefined {
+    return this.#macOf.get(ip);
+  }
+
   holds(mac: Mac, ip: Ip): boolean {
     return this.#macOf.get(ip) === mac;
   }

@@ -6,7 +6,7 @@ import { asError } from "#core/errors.ts";
 import { PortTable } from "#core/guests/port-table.ts";
 import type { ContainerLease, Lease } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
-import { isCocoonVm } from "#core/ledger/vm.ts";
+import { isCocoonVm, isFoundInNamespace } from "#core/ledger/vm.ts";
 import type { Millis } from "#core/time.ts";
 import { guardSets } from "#broker/node/guard-rules.ts";
 import type { PortLinks } from "#broker/node/port-kernel.ts";
@@ -241,8 +241,5 @@ export class GuestPorts {
 /** Includes the pods that had their address before the broker came. */
 function isPod(lease: Lease | undefined): boolean {
   if (lease?.state !== "leased" || ipFamily(lease.ip) !== 4) return false;
-  const { owner } = lease;
-  return owner.kind === "found"
-    ? owner.evidence === "namespace"
-    : owner.kind === "container" && !isCocoonVm(lease);
+  return isFoundInNamespace(lease) || (lease.owner.kind === "container" && !isCocoonVm(lease));
 }

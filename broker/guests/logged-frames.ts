@@ -52,7 +52,7 @@ export function handleLoggedFrame(frame: LoggedFrame, options: LoggedFramesOptio
   } else if (prefix === "source") {
     if (ip === undefined)
       return problems.dropped({ port, mac, reason: "protocol", number: etherType });
-    problems.dropped({ port, mac, ip, reason: "address" });
+    problems.dropped({ port, mac, ip, reason: "address", lessee: ports.leases.macOf(ip) });
     // A restored VM needs the gateway's MAC to renew. The kernel must not answer, because it would learn the sender's address.
     if (askedFor !== undefined && isGateway(askedFor) && !isGateway(ip))
       kernel.sendArpReply(port, { mac: links.bridge.mac, ip: askedFor }, { mac, ip });

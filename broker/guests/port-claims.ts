@@ -13,8 +13,8 @@ export type ClaimPort = (port: number, mac: Mac) => PortVerdict;
 
 export interface PortClaimsOptions {
   readonly ports: GuestPorts;
-  readonly vms: Pick<VmLeasing, "isKnown" | "vmOf">;
-  readonly additional: Pick<AdditionalMacs, "firstOf">;
+  readonly vms: Pick<VmLeasing, "isKnown" | "vmOf" | "listedVmOf">;
+  readonly additional: Pick<AdditionalMacs, "firstOf" | "promote">;
   /** False if any port may take the MAC of an absent VM. */
   readonly protectsKnown: boolean;
   readonly now: () => Millis;
@@ -53,9 +53,17 @@ export function portClaims({
     return named !== undefined && vm.id.startsWith(named.id);
   }
 
+  /** A Firecracker clone starts with the MAC of its snapshot. The tap's name shows that it is another VM. */
+  function isOfOtherVm(port: number, mac: Mac): boolean {
+    const vm = table.holder(mac) === undefined ? vms.listedVmOf(mac) : undefined;
+    const named = vm && vmOfTap(table.facts(port)?.name ?? "");
+    return named !== undefined && vm?.id.startsWith(named.id) === false;
+  }
+
   return (port, mac) => {
     if (mac === links.bridge?.mac) return { kind: "refused", reason: "mac-in-use" };
     refresh(port, mac);
+    if (protectsKnown && isOfOtherVm(port, mac)) return { kind: "refused", reason: "mac-known" };
     // Where the host chose the VM's MAC, the VM cannot choose another as its first.
     const assigned = protectsKnown ? assignedMac(links.get(port)) : undefined;
     if (assigned !== undefined)
@@ -68,9 +76,12 @@ export function portClaims({
       { known, vouched: known && isVouched(port, mac) },
       now(),
     );
+    if (before === table.occupant(port)?.first || links.get(port)?.kind !== "tun") return verdict;
     // Each VM on a tap has its own limit. A veth keeps its count, because a container can toggle that carrier itself.
-    if (before !== table.occupant(port)?.first && links.get(port)?.kind === "tun")
-      charges.reset(port);
+    charges.reset(port);
+    // A resumed VM may send with any of its MACs first.
+    const earlier = additional.firstOf(mac);
+    if (earlier !== undefined && table.presentOn(earlier) === undefined) additional.promote(mac);
     return verdict;
   };
 }

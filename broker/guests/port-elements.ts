@@ -32,7 +32,7 @@ export function macElements(table: PortTable, mac: Mac, leases: readonly Lease[]
     else {
       elements.push(element(sets.addresses, port, mac, ip));
       // A container may change its MAC and keep its address.
-      if (owner?.kind === "guest") elements.push(element(sets.leased, ip));
+      if (owner?.kind !== "container") elements.push(element(sets.leased, ip));
     }
   }
   return elements;

@@ -17,6 +17,8 @@ export interface Drop {
   readonly mac: Mac;
   readonly reason: PortDropReason;
   readonly ip?: Ip | undefined;
+  /** The MAC that has leased `ip`. */
+  readonly lessee?: Mac | undefined;
   /** The VLAN ID or the EtherType. */
   readonly number?: number | undefined;
 }
@@ -128,7 +130,7 @@ export class PortProblems {
     return this.#drops.values().find((drop) => drop.mac === mac)?.port;
   }
 
-  #explain({ mac, ip, reason, number = 0 }: Drop): Explanation {
+  #explain({ mac, ip, lessee, reason, number = 0 }: Drop): Explanation {
     const orOff = "or start the broker with --guest-mac-check=false";
     switch (reason) {
       case "mac-in-use": {
@@ -147,6 +149,11 @@ export class PortProblems {
           next: "release unused leases or enlarge the pool",
         };
       case "address":
+        if (lessee !== undefined)
+          return {
+            why: `${mac} sends from ${ip}, which is leased to ${lessee}`,
+            next: "if one VM has both MACs, set up source routing in it; otherwise restart its DHCP client",
+          };
         return {
           why: `${mac} sends from ${ip}, which is not leased to it`,
           next: `let the VM get its addresses by DHCP, ${orOff}`,

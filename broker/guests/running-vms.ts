@@ -6,6 +6,7 @@ import { isOfPool } from "#core/space/pool.ts";
 import type { Millis } from "#core/time.ts";
 import { guardSets } from "#broker/node/guard-rules.ts";
 import type { ArpAnswer, PortKernel } from "#broker/node/port-kernel.ts";
+import { assignedMac } from "./bridge-links.ts";
 import type { GuestPorts } from "./guest-ports.ts";
 import { readOccupant, readPlacement } from "./port-elements.ts";
 
@@ -54,7 +55,7 @@ export function recallPorts(
 
 export interface ScanOptions {
   readonly ports: GuestPorts;
-  readonly kernel: Pick<PortKernel, "scan">;
+  readonly kernel: Pick<PortKernel, "scan" | "checkDhcpPort">;
   readonly pool: Pool;
   /** Answers that count for one port. 0: no limit. */
   readonly limit: number;
@@ -65,8 +66,10 @@ export interface ScanOptions {
 export async function scanPool(
   { ports, kernel, pool, limit, limited }: ScanOptions,
   signal: AbortSignal,
-): Promise<readonly ArpAnswer[]> {
+): Promise<readonly (ArpAnswer & { readonly isCniPort: boolean })[]> {
   const { bridge } = ports.links;
+  // The scan happens once. A server that still runs would lease further addresses after it.
+  if (bridge !== undefined) kernel.checkDhcpPort();
   const byPort = new Map(runningPorts(ports).map((port) => [port, new Map<string, ArpAnswer>()]));
   if (bridge === undefined || byPort.size === 0) return [];
   const answered = (answer: ArpAnswer): void => {
@@ -78,7 +81,10 @@ export async function scanPool(
     else limited(answer);
   };
   await kernel.scan(bridge, questionsFor(pool).take(SCAN_LIMIT).toArray(), answered, signal);
-  return [...byPort.values()].flatMap((kept) => [...kept.values()]);
+  return [...byPort].flatMap(([port, kept]) => {
+    const isCniPort = assignedMac(ports.links.get(port)) !== undefined;
+    return [...kept.values()].map((answer) => ({ ...answer, isCniPort }));
+  });
 }
 
 function* questionsFor(pool: Pool): Generator<{ wanted: Ip; sender: Ip }> {

@@ -74,6 +74,8 @@ export interface VmLeasing extends Omit<Guests, "offer" | "bind"> {
   /** Leases the addresses that running VMs answered for, for so many seconds. */
   adopt(answers: readonly ArpAnswer[], seconds: number): Promise<Adoption>;
   vmOf(mac: Mac): CocoonVm | undefined;
+  /** The VM that Cocoon still lists, if the MAC has the newest lease of that VM's interface. */
+  listedVmOf(mac: Mac): CocoonVm | undefined;
   /** Whether the MAC has a lease or a reservation. */
   isKnown(mac: Mac): boolean;
   isPresent(mac: Mac): boolean;
@@ -147,6 +149,9 @@ export function createVmLeasing({ leasing, pool, closed, guests }: VmLeasingOpti
     );
   }
 
+  const leaseOf = (mac: Mac): Lease | undefined =>
+    ledger.containersOfMac(mac)[0] ?? ledger.heldByGuest(mac)[0];
+
   const isKnown = (mac: Mac): boolean =>
     addressOfGuest(ledger, pool, mac) !== undefined ||
     ledger.foundWithMac(mac).length > 0 ||
@@ -196,7 +201,14 @@ export function createVmLeasing({ leasing, pool, closed, guests }: VmLeasingOpti
       leasing.submit("REQUEST", (state, moment) =>
         decideAdopt(state, pool, answers, seconds, moment),
       ),
-    vmOf: (mac) => (ledger.containersOfMac(mac)[0] ?? ledger.heldByGuest(mac)[0])?.cocoon,
+    vmOf: (mac) => leaseOf(mac)?.cocoon,
+    listedVmOf(mac) {
+      const { cocoon, sequence = 0 } = leaseOf(mac) ?? {};
+      if (cocoon === undefined) return undefined;
+      const isNewer = (other: Lease): boolean =>
+        other.cocoon?.nic === cocoon.nic && other.mac !== mac && other.sequence > sequence;
+      return ledger.heldByVm(cocoon.id).some(isNewer) ? undefined : directory?.find(cocoon);
+    },
     isKnown,
     isPresent: (mac) => reuse.ports.isPresent(mac),
     identifyAttachment(request) {
@@ -223,6 +235,7 @@ export function createVmLeasing({ leasing, pool, closed, guests }: VmLeasingOpti
     usePorts(given) {
       ports = given;
       reuse.ports = given;
+      ledger.isPresent = (mac) => given.isPresent(mac);
     },
     useDirectory: (given) => void (directory = given),
   };

@@ -92,6 +92,8 @@ export interface PortKernel {
   /** The port on which the bridge last saw the MAC. */
   learnedPort(mac: Mac): number | undefined;
   sendArpReply(port: number, from: ArpStation, to: ArpStation): void;
+  /** Throws if another DHCP server listens on the bridge. */
+  checkDhcpPort(): void;
   /** Asks on the bridge for each address, and calls back for every ARP reply on any link. */
   scan(
     bridge: { readonly index: number; readonly mac: Mac },

@@ -91,7 +91,7 @@ function readOwnerKey(value: unknown): OwnerKey {
 }
 
 function leaseRow(lease: Lease): readonly unknown[] {
-  const { owner, attachment, guest, cocoon } = lease;
+  const { owner, attachment, guest, cocoon, adopted } = lease;
   const row: unknown[] = [
     lease.ip,
     lease.pool,
@@ -109,7 +109,8 @@ function leaseRow(lease: Lease): readonly unknown[] {
     guest === undefined ? undefined : [guest.hostname, guest.clientId, guest.vmID],
   ];
   // Older releases ignore further parts.
-  if (cocoon !== undefined) row.push([cocoon.id, cocoon.name, cocoon.nic]);
+  if (cocoon !== undefined || adopted) row.push(cocoon && [cocoon.id, cocoon.name, cocoon.nic]);
+  if (adopted) row.push(adopted);
   return row;
 }
 
@@ -156,6 +157,7 @@ interface Parts {
   attachment?: Attachment;
   guest?: GuestDetails;
   cocoon?: CocoonVm;
+  adopted?: true;
 }
 
 /** Texts that most leases have in common, each in memory once instead of in each of tens of thousands of leases. */
@@ -193,6 +195,7 @@ function readLease(row: readonly unknown[]): Lease {
   if (row[13] !== null) lease.attachment = readAttachment(parts(row[13]));
   if (row[14] !== null) lease.guest = readGuest(parts(row[14]));
   if ((row[15] ?? null) !== null) lease.cocoon = readVm(parts(row[15]));
+  if ((row[16] ?? null) !== null) lease.adopted = oneOf(row[16], [true] as const);
   return isLease(lease) ? lease : refuse();
 }
 

@@ -31,9 +31,11 @@ export function decideSweep(ledger: Ledger, moment: DecisionTime): Decision<Swep
 
 /**
  * While Cocoon knows a VM, the first and the newest lease of each interface do not expire. One of them is the VM's own, whether
- * the guest has changed its MAC or runs containers with further MACs.
+ * the guest has changed its MAC or runs containers with further MACs. An adopted lease lasts while its VM runs, because that VM
+ * does not know our lease time.
  */
-function isKeptForVm(ledger: Ledger, { cocoon, sequence }: GuestLease): boolean {
+function isKeptForVm(ledger: Ledger, { mac, adopted, cocoon, sequence }: GuestLease): boolean {
+  if (adopted === true && ledger.isPresent(mac)) return true;
   if (cocoon === undefined) return false;
   const all = ledger.heldByVm(cocoon.id).filter((lease) => lease.cocoon?.nic === cocoon.nic);
   return (

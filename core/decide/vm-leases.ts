@@ -5,7 +5,7 @@ import type { Pool } from "#core/address/range.ts";
 import type { ReleaseReason } from "#core/events.ts";
 import type { CocoonVm, ContainerOwner, GuestLease, Lease } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
-import { isCocoonVm } from "#core/ledger/vm.ts";
+import { isCocoonVm, isFoundInNamespace } from "#core/ledger/vm.ts";
 import { isOfPool } from "#core/space/pool.ts";
 import { type DecisionTime, SECOND } from "#core/time.ts";
 import { Draft } from "./decision-draft.ts";
@@ -78,6 +78,8 @@ export function decideLearnMac(ledger: Ledger, owner: ContainerOwner, mac: Mac):
 export interface ArpAnswer {
   readonly ip: Ip;
   readonly mac: Mac;
+  /** The CNI bridge plugin made the port. */
+  readonly isCniPort?: boolean;
 }
 export interface Adoption {
   readonly adopted: readonly ArpAnswer[];
@@ -87,7 +89,7 @@ export interface Adoption {
 
 /**
  * Leases to running VMs the addresses that they got from the previous DHCP server. A MAC has one DHCP lease, so its further
- * addresses are recorded as found.
+ * addresses are recorded as found. A pod, whose address was found in its namespace, gets no DHCP lease and stays a pod.
  */
 export function decideAdopt(
   ledger: Ledger,
@@ -119,11 +121,13 @@ export function decideAdopt(
       continue;
     }
     const held = { ...record, state: "leased", mac, routed: pool.routed } as const;
-    if (leased.has(mac) || addressOfGuest(ledger, pool, mac) !== undefined)
-      draft.put({ ...held, owner: { kind: "found", evidence: "ARP" } });
-    else draft.put({ ...held, owner: { kind: "guest", mac }, until });
+    const isPod = first.isCniPort === true && lease !== undefined && isFoundInNamespace(lease);
+    const isGuest = !isPod && !leased.has(mac) && addressOfGuest(ledger, pool, mac) === undefined;
+    if (isGuest) draft.put({ ...held, owner: { kind: "guest", mac }, until, adopted: true });
+    else draft.put({ ...held, owner: { kind: "found", evidence: isPod ? "namespace" : "ARP" } });
     leased.add(mac);
-    if (pool.routed) draft.route(ip, mac);
+    // A permanent neighbour would hide whether a found address still answers.
+    if (pool.routed) draft.route(ip, isGuest ? mac : undefined);
     draft.events.push({ event: "lease.found", ip, evidence: "ARP" });
     adopted.push(first);
   }

@@ -68,6 +68,8 @@ interface Allocation {
   readonly sticky?: string;
   /** Set while the address is leased to a VM that Cocoon knows. */
   readonly cocoon?: CocoonVm;
+  /** Set while a guest that was found by ARP has not asked by DHCP. Its address may be static, or leased for any time. */
+  readonly adopted?: true;
 }
 /** Parts that only some leases have. The others have none of them, so that any lease can be asked for them. */
 interface Without {

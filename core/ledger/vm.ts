@@ -48,6 +48,10 @@ export const isCocoonVm = ({ owner, attachment }: Lease): boolean =>
   attachment !== undefined &&
   vmOfAttachment(owner, attachment) !== undefined;
 
+/** Whether the address belongs to a container that had it before the broker came. A VM's address is in no namespace of the host. */
+export const isFoundInNamespace = ({ state, owner }: Lease): boolean =>
+  state === "leased" && owner.kind === "found" && owner.evidence === "namespace";
+
 /** An owner's interface, as a reservation's `lastUser`. */
 export function userOf(owner: Owner): string {
   if (owner.kind === "container") return `${owner.containerId} ${owner.ifname}`;

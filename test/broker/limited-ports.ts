@@ -108,13 +108,14 @@ export function machine(
     nameOf: (port) => `port${port}`,
     holderOf: nothing,
   });
-  const additional = { note: nothing, firstOf: nothing };
+  const additional = { note: nothing, firstOf: nothing, promote: nothing };
   const vms = {
     ...guests,
     offer: (request: { mac: Mac }) =>
       slowOffers ? Promise.resolve().then(() => guests.offer(request)) : guests.offer(request),
     isKnown: (of: Mac) => ledger.heldByGuest(of).length > 0,
     vmOf: nothing,
+    listedVmOf: nothing,
   };
   const claim = portClaims({ ...common, ports, vms, additional, protectsKnown: true });
   const limited = limitPorts({ vms, ports, claim, additional, problems, limit, macCheck: true });

@@ -94,6 +94,22 @@ test("an ARP answer becomes a lease, never overrides one, and two answers quaran
   expect(node.ledger.lease(address(4))).toMatchObject({ state: "leased", mac: mac(10) });
 });
 
+test("an adopted lease lasts while its VM runs, until that VM asks by DHCP", async () => {
+  const node = await filled([2, 3, 4]);
+  for (const guest of [2, 3, 4]) await node.vms.release({ mac: mac(guest), ip: address(guest) });
+  await node.vms.adopt(
+    [2, 3, 4].map((guest) => ({ ip: address(guest), mac: mac(guest) })),
+    3_600,
+  );
+  const record = { kind: "lease", lease: node.ledger.lease(address(2))! } as const;
+  expect(decodeRecord(recordKey(record), Buffer.from(encodeRecord(record)))).toEqual({ record });
+  node.depart(3);
+  await node.request(4, address(4), "renewing");
+  await node.pass(7 * DAY);
+  const states = [2, 3, 4].map((guest) => node.ledger.lease(address(guest))?.state);
+  expect(states).toEqual(["leased", "cooling", "cooling"]);
+});
+
 describe("a reservation", () => {
   test("keeps its address from other guests and pods, free or cooling, until it is removed", async () => {
     const node = await filled([2, 3, 4, 5]);

@@ -1,9 +1,10 @@
 // The first start on a bridge that another DHCP server or network already uses.
 
 import { expect, test } from "vitest";
+import { startBroker } from "#test/kit/broker-process.ts";
 import { client } from "#test/kit/client-packet.ts";
 import { joinByVeth, namespaces } from "#test/kit/namespaces.ts";
-import { GATEWAY, ping, startNode } from "#test/kit/serving-node.ts";
+import { GATEWAY, idleNode, ping, startNode } from "#test/kit/serving-node.ts";
 import { openTap } from "#test/kit/tap.ts";
 import { ip } from "#core/address/address.ts";
 import { bindGuest } from "./dhcp-clients.ts";
@@ -45,6 +46,55 @@ test("running VMs keep their addresses, within their ports' limits; only the fir
   await node.broker.kill();
   await node.broker.start();
   expect(await node.lease(at(50))).toBeUndefined();
+});
+
+test("a start beside the old DHCP server guards no port, and the next start still asks by ARP", async () => {
+  await using idle = await idleNode();
+  await using net = await namespaces("vm");
+  const { node } = idle;
+  await run(node, "ip link add cni0 up type bridge");
+  await run(node, `ip addr add ${GATEWAY}/24 dev cni0`);
+  {
+    const listen =
+      'require("node:dgram").createSocket("udp4").bind(67, () => console.log("ready"))';
+    await using old = node.namespace.spawn([process.execPath, "-e", listen]);
+    await expect.poll(() => old.stdout()).toContain("ready");
+    await expect(startBroker(node)).rejects.toThrow("another DHCP server");
+  }
+  expect(await run(node, "nft list tables bridge")).toBe("");
+  await joinByVeth(
+    { namespace: node.namespace, link: "vm0", bridge: "cni0" },
+    { namespace: net.vm, link: "eth0", mac: client(1) },
+  );
+  await run({ namespace: net.vm }, `ip addr add ${at(2)}/24 dev eth0`);
+  await net.vm.exec(ping(GATEWAY));
+  await using broker = await startBroker(node);
+  expect((await broker.ask("GET", "/v1/leases")).body).toMatchObject({
+    leases: [{ ip: at(2), mac: client(1) }],
+  });
+});
+
+test("a running pod of the earlier network stays a pod", async () => {
+  await using net = await namespaces("pod");
+  await using node = await startNode({
+    async prepare(idle, undo) {
+      await run(idle, "ip link add cni0 up type bridge");
+      await run(idle, `ip addr add ${GATEWAY}/24 dev cni0`);
+      await joinByVeth(
+        { namespace: idle.namespace, link: "veth0123abcd", bridge: "cni0" },
+        { namespace: net.pod, link: "eth0", mac: client(1) },
+      );
+      await run({ namespace: net.pod }, `ip addr add ${at(2)}/24 dev eth0`);
+      undo.use(net.pod.spawn(["sleep", "infinity"]));
+      await net.pod.exec(ping(GATEWAY));
+      await run(idle, "ip neigh flush dev cni0");
+    },
+    daemon: ["--drop-node-access"],
+  });
+  expect(await node.lease(at(2))).toMatchObject({ ownerParts: { kind: "found" }, mac: client(1) });
+  expect(await run(node, "nft list set inet cocoon-net-guests pods")).toContain(at(2));
+  expect(await run(node, "ip -d link show veth0123abcd")).toContain("isolated off");
+  await net.pod.exec(ping(GATEWAY));
 });
 
 test("another network on the bridge keeps its gateway and its traffic", async () => {

@@ -59,6 +59,18 @@ test("a running VM can add a MAC, also after a reboot of the host, but cannot ta
   expect(await node.lease(c)).toMatchObject({ state: "leased", mac: C });
 });
 
+test("a VM with two MACs resumes on another tap, whichever MAC sends first", async () => {
+  await using node = await startNode();
+  const { vms } = node;
+  vms.plug(B, vms.plug(A).name);
+  const [a, b] = [await vms.boot(A), await vms.boot(B)];
+  vms.unplug(A);
+  const tap = vms.plug(A, vms.plug(B).name);
+  expect(await vms.boot(B)).toBe(b);
+  expect(await vms.boot(A)).toBe(a);
+  expect([await passes(node, tap, A, a), await passes(node, tap, B, b)]).toEqual([true, true]);
+});
+
 test("a full pool reuses the lease of a deleted VM, across a restart, and blocks that VM", async () => {
   await using node = await startNode({ adopt: ["--pool-size", "3"] });
   const { vms } = node;
@@ -104,6 +116,30 @@ test("a restored VM with an unknown lease finds the gateway and renews", async (
   expect(answer.subarray(16, 20).join(".")).toBe(FREE);
   expect(await passes(node, tap, A, FREE)).toBe(true);
   expect((await node.status()).warnings.join()).not.toContain(tap.name);
+});
+
+test("a restored VM whose address is taken gets a NAK, also on a socket that is bound to that address", async () => {
+  await using node = await startNode();
+  const a = await node.vms.boot(A);
+  using tap = openTap(node);
+  tap.send(requestFrame(B, clientPacket({ type: "request", mac: B, ciaddr: a }), a));
+  const destinations: string[] = [];
+  await expect
+    .poll(() => {
+      for (const frame of received(tap).filter(replyIn))
+        destinations.push(frame.subarray(30, 34).join("."));
+      return destinations;
+    })
+    .toEqual(["255.255.255.255", a]);
+  expect(await node.lease(a)).toMatchObject({ state: "leased", mac: A });
+});
+
+test("a VM that answers for its second interface on its first is reported with the remedy", async () => {
+  await using node = await startNode();
+  const [, b] = [await node.vms.boot(A), await node.vms.boot(B)];
+  expect(await passes(node, node.vms.plug(A), A, b)).toBe(false);
+  await reported(node, `sends from ${b}, which is leased to ${B}`);
+  expect(await node.cocoonNet("events")).toContain("source routing");
 });
 
 test("with learning off, no VM reads or forges another's traffic, and a port takes 32 addresses", async () => {

@@ -6,6 +6,7 @@ import { signalInput } from "#broker/linux/input-signal.ts";
 import { interfaceIndex, socketCalls } from "#broker/linux/libc.ts";
 import { isSpoken, protocol } from "#broker/linux/netlink/notification-socket.ts";
 import { ignoreOwnChanges } from "#broker/linux/netlink/watch.ts";
+import { checkDhcpPort } from "#broker/linux/packets/dhcp-socket.ts";
 import { bindFrameLog } from "./frame-log.ts";
 import { NetlinkCalls } from "#broker/linux/netlink/netlink-calls.ts";
 import { nftSets } from "./nft-sets.ts";
@@ -57,6 +58,7 @@ export function openPortKernel(bridge: string): OpenedPortKernel {
       arp ??= held.adopt(openArpSocket(), socketCalls.close);
       sendArpReply(arp, port, from, to);
     },
+    checkDhcpPort: () => checkDhcpPort(bridge),
     scan: scanBridge,
     [Symbol.dispose]: () => held.dispose(),
   };
