@@ -34,7 +34,7 @@ function trouble(error: unknown): never {
   throw error;
 }
 
-export async function startVmBroker(host: Host) {
+export async function startVmBroker(host: Host, firstTakeover = false) {
   const { pool, kernel, disk, bootId } = host;
   const now = () => host.now;
   const store = ledgerStore(disk, await readLedgerOn(disk), {
@@ -80,7 +80,7 @@ export async function startVmBroker(host: Host) {
     namespaceId,
   });
   const stop = new AbortController();
-  await security.start(undefined, stop.signal);
+  await security.start(firstTakeover ? pool : undefined, stop.signal);
   const running = security.run(stop.signal);
   return {
     leasing: services.leasing,

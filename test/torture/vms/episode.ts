@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { sweep } from "#broker/leasing/sweeper.ts";
 import { guardSets } from "#broker/node/guard-rules.ts";
-import { type Ip, type Mac, macFromBytes } from "#core/address/address.ts";
+import { type Mac, ip as address } from "#core/address/address.ts";
 import { decideReserve, decideUnreserve } from "#core/decide/reserve.ts";
 import { decideReleaseMac } from "#core/decide/vm-leases.ts";
 import { DAY, MINUTE, SECOND } from "#core/time.ts";
@@ -14,28 +14,27 @@ import { randomFrom } from "#test/torture/random.ts";
 import { type Host, startVmBroker } from "./broker.ts";
 import { bootKernel } from "./kernel.ts";
 import { VmModel } from "./model.ts";
+import { KINDS, type Vm, dhcp, newVm } from "./vm.ts";
 
-const KINDS = [
-  "tap",
-  "tap",
-  "persistent tap",
-  "persistent tap",
-  "cocoon bridge",
-  "cocoon dhcp",
-  "cocoon cni",
+const RARE = [
+  "toggleReservation",
+  "toggleReservation",
+  "restart",
+  "restart",
+  "passDays",
+  "reboot",
 ] as const;
-
-interface Vm {
-  readonly kind: (typeof KINDS)[number];
-  readonly id: string;
-  readonly name: string | undefined;
-  readonly mac: Mac;
-  readonly secondMac: Mac;
-  /** 0 while the VM is stopped. */
-  port: number;
-  /** The addresses that the guest believes it has. */
-  readonly ips: Map<Mac, Ip>;
-}
+const WHILE_STOPPED = ["start", "start", "start", "remove"] as const;
+const WHILE_RUNNING = [
+  "stop",
+  "stop",
+  "remove",
+  "remove",
+  "renew",
+  "useSecondMac",
+  "impersonate",
+  "leaveBridge",
+] as const;
 
 /** `tick` advances the process's timers. Each step is added to `trace`. */
 export async function runVmEpisode(
@@ -62,7 +61,7 @@ export async function runVmEpisode(
   const vms = new Map<number, Vm>();
   let idleTaps: number[] = [];
   let serial = 0;
-  let broker = await startVmBroker(host);
+  let broker = await takeOver();
   const running = () => [...vms.values()].filter(({ port }) => port !== 0);
   const nextStamp = () => stamp(++serial, host.bootId);
 
@@ -76,30 +75,29 @@ export async function runVmEpisode(
     await broker.readCocoon();
   }
 
-  function create(slot: number): Vm {
-    const kind = random.pick(KINDS);
-    const id = String(++serial).padEnd(26, "A");
-    const name = kind.startsWith("cocoon") ? `vm-${slot}` : undefined;
-    const macOf = (nic: number) => macFromBytes(Uint8Array.of(2, nic, 0, 0, serial >> 8, serial));
-    if (name !== undefined) host.cocoon.set(id, name);
-    return { kind, id, name, mac: macOf(0), secondMac: macOf(1), port: 0, ips: new Map() };
+  function create(slot: number, kind = random.pick(KINDS)): Vm {
+    const vm = newVm(kind, ++serial, slot);
+    if (vm.name !== undefined) host.cocoon.set(vm.id, vm.name);
+    vms.set(slot, vm);
+    return vm;
   }
 
-  /** Renews a remembered address, and starts over after a NAK. */
-  async function dhcp(port: number, mac: Mac, remembered?: Ip) {
-    const bind = async (ip: Ip, mode: "renewing" | "selecting") =>
-      (await broker.dhcp.bind({ mac, ip, mode, seconds: DAY / SECOND }, port)).kind;
-    const renewal = remembered && (await bind(remembered, "renewing"));
-    assert.notEqual(renewal, "silent", `${mac} got neither ACK nor NAK`);
-    if (renewal === "bound") return remembered;
-    const offer = await broker.dhcp.offer({ mac }, port);
-    return offer.kind === "offer" && (await bind(offer.ip, "selecting")) === "bound"
-      ? offer.ip
-      : undefined;
+  /** Running VMs have their addresses from another DHCP server, and do not renew them. */
+  function takeOver() {
+    for (let slot = random.below(4); slot > 0; slot--) {
+      const vm = create(slot, "tap");
+      const [port, ip] = [host.kernel.addTap(), address(`10.9.0.${slot + 1}`)];
+      Object.assign(vm, { port, isSilent: true }).ips.set(vm.mac, ip);
+      host.kernel.setCarrier(port, true);
+      host.kernel.arpAnswers.push({ port, mac: vm.mac, ip });
+      model.judge({ ...vm, first: vm.mac }, ip);
+    }
+    return startVmBroker(host, true);
   }
 
   async function ask(vm: Vm, mac: Mac) {
-    const ip = await dhcp(vm.port, mac, vm.ips.get(mac));
+    if (mac === vm.mac) vm.isSilent = false;
+    const ip = await dhcp(broker.dhcp, vm.port, mac, vm.ips.get(mac));
     model.judge({ ...vm, first: vm.mac, mac }, ip);
     if (ip === undefined) vm.ips.delete(mac);
     else vm.ips.set(mac, ip);
@@ -107,6 +105,9 @@ export async function runVmEpisode(
 
   async function start(vm: Vm) {
     const { kernel } = host;
+    // Either MAC of a resumed VM may send first.
+    if (vm.kind === "tap" && random.chance(0.5) && model.swapMacs(vm.mac, vm.secondMac))
+      [vm.mac, vm.secondMac] = [vm.secondMac, vm.mac];
     const { kind, id, mac } = vm;
     const netns = `/run/netns/cocoon-${id}`;
     if (kind === "tap") vm.port = kernel.addTap();
@@ -114,13 +115,15 @@ export async function runVmEpisode(
       vm.port = idleTaps.splice(random.below(idleTaps.length), 1)[0] ?? kernel.addTap();
     else
       vm.port =
-        kind === "cocoon bridge"
-          ? kernel.addTap(`bt${id.slice(0, 8)}-0`)
-          : kernel.addVeth(netns, mac);
+        kind === "cocoon bridge" ? kernel.addTap(`bt${id.slice(0, 8)}-0`) : kernel.addVeth(netns);
     kernel.setCarrier(vm.port, true);
     // The request may overtake the notification of its port.
     await (random.chance(0.5) ? settle() : broker.readCocoon());
     model.vacate(vm.port, host.now, mac);
+    // Cocoon sets the recorded MAC after it has made the veth.
+    if (kind === "cocoon dhcp" || kind === "cocoon cni") kernel.setPeerMac(vm.port, mac);
+    // A Firecracker clone starts with the MAC of the VM that it was made from.
+    if (kind === "cocoon bridge" || kind === "cocoon dhcp") await impersonate(vm, true);
     if (kind === "cocoon cni") {
       const owner = container(id);
       await broker.cni.detach({ ...owner, stamp: nextStamp() });
@@ -192,12 +195,18 @@ export async function runVmEpisode(
     else model.reserved.set(holder.name, outcome.ip);
   }
 
-  async function impersonate(vm: Vm) {
-    const victims = [...model.claims.values()].filter(({ first }) => first !== vm.mac);
+  async function impersonate(vm: Vm, ofCocoon = false) {
+    const victims = [...model.claims.values()].filter(
+      ({ first, name }) => first !== vm.mac && (!ofCocoon || name !== undefined),
+    );
     if (victims.length === 0) return;
     const { mac, ip } = random.pick(victims);
     await broker.dhcp.release({ mac, ip }, vm.port);
-    assert.equal(await dhcp(vm.port, mac), undefined, `${vm.mac} was served as ${mac}`);
+    assert.equal(
+      await dhcp(broker.dhcp, vm.port, mac),
+      undefined,
+      `${vm.mac} was served as ${mac}`,
+    );
   }
 
   async function pass(time: number) {
@@ -208,7 +217,8 @@ export async function runVmEpisode(
   /** Running VMs renew. The leases of the others expire, unless Cocoon knows them. */
   async function passDays() {
     for (let round = 0; round < 4; round++) {
-      for (const vm of running()) for (const mac of vm.ips.keys()) await ask(vm, mac);
+      for (const vm of running())
+        for (const mac of vm.ips.keys()) if (!vm.isSilent || mac !== vm.mac) await ask(vm, mac);
       await pass(DAY / 3);
     }
     for (const { mac, name } of model.claims.values())
@@ -216,7 +226,7 @@ export async function runVmEpisode(
         model.claims.delete(mac);
   }
 
-  async function restart(reboot: boolean) {
+  async function restart(reboot: boolean, survivor?: Vm) {
     await broker.stop();
     host.disk = reboot ? host.disk.cutPower() : host.disk.killProcess();
     if (reboot) {
@@ -224,8 +234,15 @@ export async function runVmEpisode(
       for (const vm of vms.values()) vm.port = 0;
       idleTaps = [];
       model.reboot();
-    } else for (const vm of running()) if (random.chance(0.2)) stop(vm);
+    } else for (const vm of running()) if (vm !== survivor && random.chance(0.2)) stop(vm);
     broker = await startVmBroker(host);
+  }
+
+  async function leaveBridge(vm: Vm) {
+    host.kernel.setOnBridge(vm.port, false);
+    await settle();
+    if (random.chance(0.3)) await restart(false, vm);
+    host.kernel.setOnBridge(vm.port, true);
   }
 
   const actions = {
@@ -233,7 +250,8 @@ export async function runVmEpisode(
     stop,
     remove,
     useSecondMac,
-    impersonate,
+    impersonate: (vm: Vm) => impersonate(vm),
+    leaveBridge,
     toggleReservation,
     passDays,
     renew: (vm: Vm) => ask(vm, vm.mac),
@@ -243,20 +261,8 @@ export async function runVmEpisode(
   for (let step = 0; step < steps; step++) {
     const slot = random.below(size + 1);
     const vm = vms.get(slot) ?? create(slot);
-    vms.set(slot, vm);
-    const rare = [
-      "toggleReservation",
-      "toggleReservation",
-      "restart",
-      "restart",
-      "passDays",
-      "reboot",
-    ] as const;
-    const usual =
-      vm.port === 0
-        ? (["start", "start", "start", "remove"] as const)
-        : (["stop", "stop", "remove", "remove", "renew", "useSecondMac", "impersonate"] as const);
-    const action = random.pick<keyof typeof actions>(random.chance(0.12) ? rare : usual);
+    const usual = vm.port === 0 ? WHILE_STOPPED : WHILE_RUNNING;
+    const action = random.pick<keyof typeof actions>(random.chance(0.12) ? RARE : usual);
     trace.push(`${action} ${vm.mac} (${vm.kind}, port ${vm.port})`);
     host.now += SECOND;
     await actions[action](vm, slot);

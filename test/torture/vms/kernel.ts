@@ -1,7 +1,7 @@
 // The links and nftables sets of one boot, in memory. Like the kernel, it refuses to delete an element that is missing.
 
-import type { PortKernel, PortLink, SetName } from "#broker/node/port-kernel.ts";
-import type { Mac } from "#core/address/address.ts";
+import type { ArpAnswer, PortKernel, PortLink, SetName } from "#broker/node/port-kernel.ts";
+import { type Mac, macFromBytes } from "#core/address/address.ts";
 
 const BRIDGE = 1;
 const PLAIN = {
@@ -30,6 +30,7 @@ export function bootKernel() {
   const namespaces = new Map<string, number>();
   const sets = new Map<string, Set<string>>();
   const setOf = ({ table, set }: SetName) => sets.get(`${table} ${set}`);
+  const arpAnswers: ArpAnswer[] = [];
   let changed = new Set<number>();
   let lastIndex = BRIDGE;
   let notify: (() => void) | undefined;
@@ -42,6 +43,10 @@ export function bootKernel() {
     notify?.();
     notify = undefined;
   }
+
+  /** The kernel sends no notification for this. */
+  const setPeerMac = (index: number, mac: Mac) =>
+    void peers.set(index, { ...PLAIN, index: 2, name: "eth0", kind: "veth", mac });
 
   const calls: PortKernel = {
     links: {
@@ -69,12 +74,16 @@ export function bootKernel() {
     onceInput: (action) => void (notify = action),
     learnedPort: () => undefined,
     sendArpReply: () => undefined,
-    scan: async () => undefined,
+    checkDhcpPort: () => undefined,
+    async scan(_bridge, _questions, answered) {
+      for (const answer of arpAnswers) answered(answer);
+    },
   };
 
   return {
     calls,
     namespaces,
+    arpAnswers,
     has: (set: SetName, ...fields: unknown[]) => setOf(set)?.has(fields.join(" . ")) === true,
     /** Reads the sets from a text for nft. */
     async write(text: string) {
@@ -94,20 +103,23 @@ export function bootKernel() {
       links.set(++lastIndex, { ...PLAIN, index: lastIndex, name, kind: "tun" });
       return lastIndex;
     },
-    addVeth(namespace: string, mac: Mac) {
+    addVeth(namespace: string) {
       const index = ++lastIndex;
       links.set(index, {
         ...PLAIN,
         index,
-        name: `veth${index}`,
+        name: `veth${index.toString(16).padStart(8, "0")}`,
         kind: "veth",
         peerIndex: 2,
         peerNamespace: index,
       });
-      peers.set(index, { ...PLAIN, index: 2, name: "eth0", kind: "veth", mac });
+      setPeerMac(index, macFromBytes(Uint8Array.of(6, 0, 0, 0, index >> 8, index)));
       namespaces.set(namespace, index);
       return index;
     },
+    setPeerMac,
+    setOnBridge: (index: number, isOn: boolean) =>
+      update(index, { bridge: isOn ? BRIDGE : undefined, isolated: false }),
     setCarrier: (index: number, carrier: boolean) =>
       update(index, { carrier, epoch: (links.get(index)?.epoch ?? 0) + Number(carrier) }),
     remove(index: number) {

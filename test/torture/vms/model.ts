@@ -52,6 +52,14 @@ export class VmModel {
       if (claim.port === port && claim.first !== first) claim.departedAt ??= now;
   }
 
+  /** Makes the second MAC the VM's first, if both have an unreserved address. */
+  swapMacs(first: Mac, second: Mac): boolean {
+    const claims = [first, second].flatMap((mac) => this.claims.get(mac) ?? []);
+    if (claims.length < 2 || this.reserved.has(first)) return false;
+    for (const claim of claims) this.claims.set(claim.mac, { ...claim, first: second });
+    return true;
+  }
+
   reboot(): void {
     for (const claim of this.claims.values())
       Object.assign(claim, { port: 0, departedAt: undefined });
