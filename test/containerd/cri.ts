@@ -32,6 +32,7 @@ export interface PodConfig {
   /** Of the sandboxes of one pod, from 0. */
   readonly attempt?: number;
   readonly annotations?: Readonly<Record<string, string>>;
+  readonly portMappings?: readonly { readonly hostPort: number; readonly containerPort: number }[];
   /** Parent of its control groups. */
   readonly group: string;
 }
@@ -58,10 +59,10 @@ export function openCri(socket: string): Cri {
   const call = (method: string, message: object = {}): Promise<unknown> =>
     unary(socket, method, message);
   return {
-    async runPodSandbox({ name, uid, attempt = 0, annotations = {}, group }) {
+    async runPodSandbox({ name, uid, attempt = 0, annotations = {}, portMappings = [], group }) {
       const metadata = { name, uid, namespace: "default", attempt };
       const linux = { cgroupParent: group };
-      const config = { metadata, hostname: name, annotations, linux };
+      const config = { metadata, hostname: name, annotations, portMappings, linux };
       return ran.parse(await call("RunPodSandbox", { config })).podSandboxId;
     },
     async stopPodSandbox(id) {

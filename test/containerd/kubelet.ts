@@ -2,6 +2,7 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import type { Runtime } from "./cri-runtime.ts";
+import type { PodConfig } from "./cri.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
 
 /** For one pod, its failed tries included. */
@@ -14,6 +15,7 @@ export interface Pod {
   /** Another one for each pod that was ever made, also under the same name. */
   readonly uid: string;
   readonly annotations?: Readonly<Record<string, string>>;
+  readonly portMappings?: NonNullable<PodConfig["portMappings"]>;
 }
 
 export interface Kubelet extends AsyncDisposable {

@@ -8,6 +8,7 @@ import type { Kubelet, Pod } from "./kubelet.ts";
 import { type Machine, makeMachine } from "./machine.ts";
 import { type BrokerProcess, startBroker } from "#test/kit/broker-process.ts";
 import { kernelDifferences, leasesOf } from "#test/kit/contradictions.ts";
+import { joinByVeth, namespaces } from "#test/kit/namespaces.ts";
 import { WAIT_LIMIT_MS, waitFor } from "#test/kit/wait-for.ts";
 
 const CROWD = 50;
@@ -71,6 +72,30 @@ export function podTests(startKubelet: (runtime: Runtime, machine: Machine) => P
     await ping(addresses[0]);
     await removeAll([...others, second]);
     expect(await addressesInUse()).toEqual([]);
+  });
+
+  test("a hostPort is reached from another host and from the node, until its pod ends", async () => {
+    const { place, node } = machine;
+    await using net = await namespaces("client");
+    await joinByVeth(
+      { namespace: node.namespace, link: "client" },
+      { namespace: net.client, link: "eth0" },
+    );
+    await place.exec(["ip", "address", "add", "198.51.100.1/24", "dev", "client"]);
+    await net.client.exec(["ip", "address", "add", "198.51.100.2/24", "dev", "eth0"]);
+    const pod = { name: "web", uid: "web", portMappings: [{ hostPort: 8080, containerPort: 80 }] };
+    await kubelet.run(pod);
+    {
+      const [namespace] = (await machine.pods()).keys();
+      await writeFile(join(node.folder, "index.html"), "from the pod");
+      const serve = ["busybox", "httpd", "-f", "-h", node.folder];
+      await using _server = place.spawn(["nsenter", `--net=/run/netns/${namespace}`, ...serve]);
+      const get = ["curl", "-s", "--noproxy", "*", "--max-time", "5", "198.51.100.1:8080"];
+      for (const client of [net.client, place])
+        await expect.poll(async () => (await client.attempt(get)).stdout).toBe("from the pod");
+    }
+    await kubelet.remove(pod);
+    expect(await place.exec(["iptables-save"])).not.toContain("8080");
   });
 
   test("a network with ranges of both families gives a pod one address of each", async () => {
