@@ -4,7 +4,7 @@ import { allocate, holderOf, release } from "./allocations.ts";
 import { type BlockWish, type Choice, chooseBlock } from "./choose-block.ts";
 import { allocated } from "./condition.ts";
 import type { Draft } from "./draft.ts";
-import { isOpenTo, matchingPools, namedPool } from "./find-pool.ts";
+import { isOpenTo, matchingPools, namedPool, unavailable } from "./find-pool.ts";
 import type { Placed } from "./identity.ts";
 import { newMetadata, nextObject } from "./metadata.ts";
 import type { ClaimSpec } from "./objects.ts";
@@ -25,11 +25,12 @@ const FIXED = [
 export function createClaim(draft: Draft, writing: Writing<"claims">): Refusal | undefined {
   const { actor, identity, wanted } = writing;
   const { project } = identity;
-  const { requestedCIDRs } = wanted;
+  const { requestedCIDRs, previousPool } = wanted;
   const status = {
     phase: "Pending",
     conditions: [],
     ...(requestedCIDRs && { requestedCIDRs }),
+    ...(requestedCIDRs && previousPool && { poolRef: previousPool }),
   } as const;
   const spec = completed(wanted.spec, project);
   const metadata = newMetadata(draft.occasion, writing);
@@ -53,6 +54,8 @@ export function bindClaim(
   const previous = claim.object.status.requestedCIDRs?.[0];
   const choice = choose(draft, actor, claim.project, { ...claim.object.spec, previous });
   if ("refused" in choice) return choice;
+  const origin = claim.object.status.poolRef?.name;
+  if (origin !== undefined && origin !== choice.pool.name) return otherPool(origin, choice);
   const { name, object } = allocate(draft, holderOf(claim), choice);
   const { allocatedCIDR, conditions: of } = object.status;
   const conditions = allocated(draft.occasion, of[0]?.message ?? "");
@@ -65,6 +68,12 @@ export function bindClaim(
   } as const;
   draft.apply({ ...claim, object: { ...claim.object, status } });
   return undefined;
+}
+
+/** A parent must not give away the block of an imported claim: the child pool that held it may come later. */
+function otherPool(origin: string, { pool }: Choice): Refusal {
+  const message = `the block in the manifest's status came from pool ${origin}; remove status.poolRef to take it from pool ${pool.name}`;
+  return { refused: "missing", message, wait: { reason: "PoolNotFound", message } };
 }
 
 export function choose(
@@ -85,14 +94,16 @@ export function choose(
     return "refused" in pool ? pool : chooseBlock(books, pool, wish, mayTake);
   }
   let refusal: Refusal | undefined;
-  for (const pool of matchingPools(books, actor, project, wish)) {
+  const pools = matchingPools(books, actor, project, wish);
+  for (const pool of pools.filter((one) => unavailable(one) === undefined)) {
     const choice = chooseBlock(books, pool, wish, mayTake);
     if (!("refused" in choice)) return choice;
     // Of all refusals fullness is the one that passes.
     if (refusal?.refused !== "exhausted") refusal = choice;
   }
   // A better match may still be created.
-  return refusal === undefined ? NO_MATCH : { wait: waitAfter(refusal), ...refusal };
+  if (refusal !== undefined) return { wait: waitAfter(refusal), ...refusal };
+  return { ...((pools[0] && unavailable(pools[0])) ?? NO_MATCH), isUnmatched: true };
 }
 
 export function replaceClaim(

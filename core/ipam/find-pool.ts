@@ -105,8 +105,8 @@ export function matches(
         (poolSelector.projectRef ?? pool.project) === pool.project;
   return (
     isMeant &&
-    unavailable(pool) === undefined &&
-    (ipFamily === undefined || status.ipFamily === ipFamily) &&
+    // The family of a pending pool may be unknown.
+    (ipFamily === undefined || (status.ipFamily ?? ipFamily) === ipFamily) &&
     isOpenTo(actor, project, pool)
   );
 }

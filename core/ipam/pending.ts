@@ -10,7 +10,6 @@ import type { Actor } from "./request.ts";
 /** An object that gets addresses from a pool. */
 export type Consumer = Placed<"claims" | "pools" | "vips">;
 
-/** An object that names no pool waits for a match even without `waitForPool`. */
 export const NO_MATCH: Refusal = {
   refused: "missing",
   message: "no pool matches yet",
@@ -40,7 +39,7 @@ export function waitOrRefuse(
   if (refusal?.wait === undefined) return refusal;
   const { wait: _wait, ...plain } = refusal;
   const mayWait = consumer.object.spec.waitForPool === true;
-  if (!mayWait && refusal !== NO_MATCH)
+  if (!mayWait && refusal.isUnmatched !== true)
     return refusal.refused === "missing" || refusal.refused === "forbidden"
       ? { ...plain, message: `${refusal.message}; set spec.waitForPool: true to wait for it` }
       : plain;

@@ -25,4 +25,6 @@ export interface Refusal {
   readonly pool?: string;
   /** Set if waiting can help: the condition that a pending object shows instead of this refusal. */
   readonly wait?: { readonly reason: string; readonly message: string };
+  /** The object names no pool and no usable one matches: it waits even without `waitForPool`. */
+  readonly isUnmatched?: true;
 }

@@ -17,6 +17,8 @@ export interface Actor {
 export interface Wanted<Of extends Kind = Kind> extends ClientMetadata {
   /** The blocks in the status of an exported object. A new object gets exactly these. */
   readonly requestedCIDRs?: readonly string[] | undefined;
+  /** The pool in the status of an exported claim. A new claim gets its block only from this pool. */
+  readonly previousPool?: { readonly name: string } | undefined;
   readonly spec: ObjectOf[Of]["spec"];
 }
 

@@ -13,7 +13,7 @@ import type { Placed } from "./identity.ts";
 import { familyOf, nameOfFamily, parseBlock } from "./layout.ts";
 import { newMetadata, nextObject } from "./metadata.ts";
 import type { FamilyName, ObjectOf, VipSpec } from "./objects.ts";
-import { waitOrRefuse } from "./pending.ts";
+import { NO_MATCH, waitOrRefuse } from "./pending.ts";
 import { invalid } from "./pool-kind.ts";
 import type { Refusal } from "./refusal.ts";
 import type { Actor, Writing } from "./request.ts";
@@ -134,7 +134,7 @@ function placeFor(
   vip: Placed<"vips">,
   { ipFamily, address }: Wish,
 ): Place | Refusal {
-  const { poolRef } = vip.object.spec;
+  const { poolRef, waitForPool } = vip.object.spec;
   const previous = vip.object.status.requestedCIDRs?.find(
     (text) => ipFamily === undefined || parseBlock(text)?.family === familyOf(ipFamily),
   );
@@ -147,8 +147,10 @@ function placeFor(
   if (ipFamily !== undefined && family !== ipFamily)
     return invalid("spec.address", `${address} is ${family}, and ${ipFamily} is wanted`);
   const around = poolRef === undefined ? poolAround(draft.books, vip.project, block) : undefined;
-  if (around !== undefined && !isOpenTo({ project: actor.project }, vip.project, around))
-    return inUse(block, "a pool that you may not use");
+  const isOpen = around !== undefined && isOpenTo({ project: actor.project }, vip.project, around);
+  // An address that is given outside every pool would make the server refuse its pool later.
+  if (poolRef === undefined && !isOpen && waitForPool === true) return NO_MATCH;
+  if (around !== undefined && !isOpen) return inUse(block, "a pool that you may not use");
   const named = poolRef ?? (around && { name: around.name, projectRef: around.project });
   if (named !== undefined)
     return choose(draft, actor, vip.project, { address, poolRef: named, isSingle: true });

@@ -36,15 +36,14 @@ export class Seekers {
   }
 
   retry(item: Consumer): void {
-    const { spec, status } = item.object;
-    const isExact =
-      status.requestedCIDRs !== undefined || ("address" in spec && spec.address !== "");
+    const isExact = item.object.status.requestedCIDRs !== undefined || hasFixedAddress(item);
     this.#hopeful[isExact ? "exact" : "any"].add(keyOf(item));
   }
 
   /** At most so many, each once until there is something new. */
   take(most: number): readonly Consumer[] {
-    const pools = [...this.#news.values()].flat().filter((pool) => pool !== undefined);
+    const changed = [...this.#news.values()].flat().filter((pool) => pool !== undefined);
+    const pools = this.#withSpreadingParents(changed);
     this.#news.clear();
     if (pools.length > 0)
       for (const item of this.#waiting.values()) if (mayGet(item, pools)) this.retry(item);
@@ -57,6 +56,23 @@ export class Seekers {
         if (item !== undefined) taken.push(item);
       }
     return taken;
+  }
+
+  /** A LeastUtilized pool allocates from its children, and its own record does not change with theirs. */
+  #withSpreadingParents(changed: readonly Item<"pools">[]): readonly Item<"pools">[] {
+    if (changed.every(({ from }) => from === undefined)) return changed;
+    const spreading = new Map(
+      this.#objects
+        .list("pools")
+        .items.filter(({ object }) => object.spec.allocation?.strategy === "LeastUtilized")
+        .map((pool) => [keyOf(pool), pool]),
+    );
+    const pools = new Set(changed);
+    for (const { from = "" } of pools) {
+      const parent = spreading.get(from);
+      if (parent !== undefined) pools.add(parent);
+    }
+    return [...pools];
   }
 
   clear(): void {
@@ -74,9 +90,14 @@ const hasOnlyLessRoom = (old: Item<"pools"> | undefined, now: Item<"pools"> | un
 const roomOf = ({ object: { status } }: Item<"pools">): number =>
   Number((status.exactCapacity ?? status.capacity).available);
 
+const hasFixedAddress = ({ object: { spec } }: Consumer): boolean =>
+  ("address" in spec && spec.address !== "") || ("ipv6Address" in spec && spec.ipv6Address !== "");
+
 function mayGet(item: Consumer, pools: readonly Item<"pools">[]): boolean {
   const named = item.kind === "pools" ? item.object.spec.parentPoolRef : item.object.spec.poolRef;
   if (named !== undefined) return pools.some(({ name }) => name === named.name);
+  // Any pool may contain the address.
+  if (item.kind === "vips" && hasFixedAddress(item)) return true;
   const wish = item.kind === "claims" ? item.object.spec : {};
   return pools.some((pool) => matches(actorFor(item), item.project, wish, pool));
 }

@@ -4,7 +4,7 @@ import * as z from "zod/mini";
 import english from "zod/v4/locales/en.js";
 import type { Wanted } from "#serve/objects.ts";
 import { writtenMetadata } from "#core/ipam/kinds/metadata.ts";
-import { exportedStatus } from "#core/ipam/kinds/status.ts";
+import { exportedBlocks, exportedStatus } from "#core/ipam/kinds/status.ts";
 import { fieldOf, isRecord, textOf } from "./field-path.ts";
 import type { Parsed } from "./json-text.ts";
 import { type Resource, apiVersion } from "./resources.ts";
@@ -18,7 +18,7 @@ export interface Manifest {
 
 /** The blocks that a status names, without repeats. */
 export function blocksIn(status: object = {}): readonly string[] {
-  const values = Object.keys(exportedStatus.shape).flatMap((field) => fieldOf(status, field) ?? []);
+  const values = Object.keys(exportedBlocks).flatMap((field) => fieldOf(status, field) ?? []);
   return [...new Set(values.map(textOf))].filter((text) => text !== "");
 }
 

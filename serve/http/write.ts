@@ -41,9 +41,11 @@ export function isDryRun(query: URLSearchParams, body: readonly string[] = []): 
 export function wantedOf(call: Call, project: string, draft: Draft, before?: Item): Wanted {
   const { resource, scope } = call;
   const requestedCIDRs = blocksIn(draft.manifest.status);
+  const pool = draft.manifest.status?.poolRef?.name ?? "";
   const wanted = {
     ...clientFields(draft.manifest.metadata),
     ...(requestedCIDRs.length === 0 ? {} : { requestedCIDRs }),
+    ...(pool === "" ? {} : { previousPool: { name: pool } }),
     managedFields: writeOwners(draft.owners),
     spec: isProxyPool(resource)
       ? wholePool(draft.manifest.spec, before)

@@ -52,3 +52,24 @@ test("an overlap is Invalid for server-side apply and a Conflict for create", as
     status: 409,
   });
 });
+
+test.each([
+  ["a LeastUtilized parent", from("main")],
+  ["a selector that matches the parent", { poolSelector: { matchLabels: {} }, prefixLength: 28 }],
+])("a claim with %s leaves the block of a late child pool to that pool", async (_name, spec) => {
+  await using server = await startPoolsServer();
+  const { create, state, field } = requestsOf(server.operator);
+  const status = { allocatedCIDR: "10.0.0.32/28", poolRef: { name: "zone" } };
+  await create("pool", "main", { cidr: "10.0.0.0/16", allocation: { strategy: "LeastUtilized" } });
+  expect((await create("claim", "web", spec, {}, status)).body).toMatchObject({
+    code: 404,
+    message: expect.stringContaining("came from pool zone"),
+  });
+  await create("claim", "web", { ...spec, ...WAIT }, {}, status);
+  expect(await field("claim", "web", "status.poolRef")).toEqual(status.poolRef);
+  const block = { allocatedCIDR: "10.0.0.0/24" };
+  expect(await create("pool", "zone", childOf("main", 24), {}, block)).toMatchObject({
+    status: 201,
+  });
+  await expect.poll(() => state("claim", "web")).toBe(status.allocatedCIDR);
+});

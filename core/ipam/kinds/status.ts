@@ -2,6 +2,7 @@
 
 import * as z from "zod/mini";
 import { poolRef } from "./ip-claim.ts";
+import { objectName } from "./metadata.ts";
 import { addressOrBlock, block, familyName } from "./network.ts";
 
 const text = (meaning: string) => z.string().check(z.describe(meaning));
@@ -105,10 +106,17 @@ export const vipStatus = z.object({
 
 const exported = z.optional(z.union([z.literal(""), addressOrBlock]));
 
-/** The part of an exported status that names the object's blocks. */
-export const exportedStatus = z.object({
+/** The fields of an exported status that name the object's blocks. */
+export const exportedBlocks = {
   allocatedCIDR: exported,
   allocatedAddress: exported,
   allocatedIPv6Address: exported,
   requestedCIDRs,
+};
+
+/** The part of an exported status that an import restores. */
+export const exportedStatus = z.object({
+  ...exportedBlocks,
+  // Typed clients send an empty name in an unset status.
+  poolRef: z.optional(z.object({ name: z.optional(z.union([z.literal(""), objectName])) })),
 });
