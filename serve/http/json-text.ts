@@ -3,8 +3,8 @@
 import { badRequest } from "./status.ts";
 
 export const MAX_DEPTH = 64;
-/** Fields and entries in all: each costs a thousand times what its characters do. A pool has at most some thousand. */
-export const MAX_VALUES = 4_096;
+/** Fields and entries in all: each costs a thousand times what its characters do. A ProxyIPPool with its status has up to 5,500. */
+export const MAX_VALUES = 8_192;
 /** A text with more of them is refused for these; each is told to the client. */
 const MAX_DUPLICATES = 16;
 

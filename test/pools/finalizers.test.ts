@@ -90,3 +90,18 @@ test("the in-use finalizer does not delay the deletion of an empty pool or of a 
     expect((await remove(kind, "main")).body).toMatchObject({ status: "Success" });
   expect(server.left()).toEqual([]);
 });
+
+test("a controller can add a finalizer to a busy ProxyIPPool by sending the whole object back", async () => {
+  await using server = await startPoolsServer();
+  const { send } = server.operator;
+  const path = "/apis/novaedge.io/v1alpha1/proxyippools";
+  const addresses = Array.from({ length: 1_024 }, (_, at) => `10.0.${at >> 8}.${at & 255}`);
+  await send("POST", path, { metadata: { name: "main" }, spec: { addresses } });
+  const allocations = addresses
+    .slice(0, 1_000)
+    .map((address) => ({ address, vipRef: "shop", allocatedAt: "2030-01-01T00:00:00Z" }));
+  const metadata = { name: "main", finalizers: [DNS] };
+  expect(
+    await send("PUT", `${path}/main`, { metadata, spec: { addresses }, status: { allocations } }),
+  ).toMatchObject({ status: 200, body: { metadata } });
+});
