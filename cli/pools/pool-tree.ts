@@ -41,8 +41,11 @@ export interface PoolNode {
 export function treeOf(objects: readonly ServedObject[]): readonly PoolNode[] {
   const pools = objects.map((object) => understood(pool, object));
   const keyOf = (project: string | undefined, name: string) => `${project ?? ""}/${name}`;
-  const parentOf = ({ spec }: (typeof pools)[number]) =>
-    spec.parentPoolRef && keyOf(spec.project, spec.parentPoolRef.name);
+  // Pending pools may form a cycle, and a project's pool may have the name of its parent in the platform.
+  const parentOf = ({ metadata, spec, status }: (typeof pools)[number]) =>
+    status.allocatedCIDR === undefined || spec.parentPoolRef?.name === metadata.name
+      ? undefined
+      : spec.parentPoolRef && keyOf(spec.project, spec.parentPoolRef.name);
   const children = Map.groupBy(pools, parentOf);
   const known = new Set(pools.map(({ spec, metadata }) => keyOf(spec.project, metadata.name)));
   const nodeOf = ({ metadata: { name }, spec, status }: (typeof pools)[number]): PoolNode => ({

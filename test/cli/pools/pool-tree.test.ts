@@ -50,3 +50,12 @@ shop/env     10.1.0.0/24 and 1 more  [#...................]  0 %    1 of 508    
 shop/lost    10.9.0.0/24             [....................]  0 %    3 of 18446744073709551616  -
 `);
 });
+
+test("pools that name themselves or each other as parent are still shown", () => {
+  const pools = [
+    pool("env", { project: "shop", ...below("env") }, [0, 256], { allocatedCIDR: "10.0.0.0/24" }),
+    pool("one", below("two"), [0, 1], { phase: "Pending" }),
+    pool("two", below("one"), [0, 1], { phase: "Pending" }),
+  ];
+  expect(treeOf(pools).map(({ name }) => name)).toEqual(["env", "one", "two"]);
+});
