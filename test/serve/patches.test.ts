@@ -26,6 +26,14 @@ test.each([
   [[{ op: "copy", from: "/deep/one/two", path: "/new" }], { ...target, new: 2 }],
   [[{ op: "test", path: "/deep/one", value: { two: 2 } }], target],
   [[{ op: "replace", path: "", value: 7 }], 7],
+  // json-p3 removes the field from the original too.
+  [
+    [
+      { op: "copy", from: "/deep/one", path: "/new" },
+      { op: "remove", path: "/new/two" },
+    ],
+    { ...target, new: {} },
+  ],
 ])("the JSON patch %j is followed", (patch, result) => {
   const before = structuredClone(target);
   expect(jsonPatch(target, patch)).toEqual(result);
@@ -40,6 +48,9 @@ test.each([
   ["a path through an inherited function", [{ op: "add", path: "/toString/x", value: 1 }]],
   ["a move beyond the end of a list", [{ op: "move", from: "/deep", path: "/list/7" }]],
   ["an index with a leading zero", [{ op: "add", path: "/list/01", value: 1 }]],
+  // fast-json-patch inserts both at index 0.
+  ["an index of 2^32", [{ op: "add", path: "/list/4294967296", value: 1 }]],
+  ["an empty index", [{ op: "add", path: "/list/", value: 1 }]],
   ["a prototype", [{ op: "add", path: "/__proto__/polluted", value: 1 }]],
   ["a prototype itself", [{ op: "add", path: "/__proto__", value: {} }]],
   ["a list's length", [{ op: "replace", path: "/list/length", value: 4_294_967_295 }]],
