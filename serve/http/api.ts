@@ -83,7 +83,9 @@ async function answer(call: Call): Promise<void> {
     throw new StatusError(
       405,
       "MethodNotAllowed",
-      `${request.method ?? ""} is not for ${resource.plural}; allowed are ${resource.verbs.join(", ")}`,
+      call.subresource === undefined
+        ? `${request.method ?? ""} is not for ${resource.plural}; allowed are ${resource.verbs.join(", ")}`
+        : `the status of ${resource.plural} is read-only: only the server writes it`,
     );
   switch (verb) {
     case "get":

@@ -170,3 +170,18 @@ test("bodies that are too large, of another sort, or wrong in themselves are ref
   expect(await post(bomb, "application/yaml")).toMatchObject({ status: 400 });
   expect(await send("POST", "ippools/p")).toMatchObject({ status: 405 });
 });
+
+test("a write to a status, and a VIP whose projectRef is no name, are refused with the reason", async () => {
+  await using server = await startPoolsServer();
+  const { send } = server.operator;
+  const path = "/apis/novaedge.io/v1alpha1/proxyvips";
+  expect((await send("PUT", `${path}/shop/status`, {})).body).toMatchObject({
+    code: 405,
+    message: expect.stringContaining("status of proxyvips is read-only"),
+  });
+  const spec = { poolRef: { name: "main", projectRef: { toString: 1 } } };
+  expect((await send("POST", path, { metadata: { name: "shop" }, spec })).body).toMatchObject({
+    code: 422,
+    message: expect.stringContaining("projectRef must be a name"),
+  });
+});

@@ -19,7 +19,10 @@ const given = z.optional(
 /** What else a VIP has, such as its mode and ports, is for those who announce it. */
 export const vipSpec = z.looseObject({
   poolRef: z.optional(
-    z.looseObject({ name: objectName }).check(z.describe("The pool to allocate from.")),
+    z.looseObject({ name: objectName }).check(
+      z.describe("The pool to allocate from."),
+      z.refine(({ projectRef }) => typeof projectRef !== "object", "projectRef must be a name"),
+    ),
   ),
   waitForPool,
   address: given,
