@@ -1,12 +1,14 @@
 // Behind a real Kubernetes API server: kubectl asks the cluster, which passes on to the server that deploy/kubernetes puts there.
 
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { startEtcd } from "#test/kit/etcd-server.ts";
 import { type Kubectl, type Kubernetes, startKubernetes } from "#test/kit/kubernetes.ts";
 import { claimManifest, listManifest, poolManifest } from "#test/kit/manifests.ts";
+import { startRedis } from "#test/kit/redis-server.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
 import { type DeployedServer, deploy } from "./deployed-server.ts";
-import { BLOCKS, GET_BLOCKS, writeHierarchy } from "./hierarchy-files.ts";
+import { BLOCKS, GET_BLOCKS, GET_VIPS, VIPS, writeHierarchy } from "./hierarchy-files.ts";
 
 const undo = new AsyncDisposableStack();
 let kubernetes: Kubernetes;
@@ -109,7 +111,7 @@ test("a server-side apply creates an object only for a user who may create", asy
 test("Helm installs and uninstalls a hierarchy in one pass, and --wait notices a claim that stays Pending", async () => {
   await using whole = await temporaryFolder();
   await using claimOnly = await temporaryFolder();
-  await writeHierarchy(whole.path, [4, 2, 3, 0, 1]);
+  await writeHierarchy(whole.path, [4, 2, 3, 0, 1, 5, 6, 7]);
   await writeHierarchy(claimOnly.path, [1]);
   await root.run("create clusterrolebinding helm --clusterrole=cluster-admin --user=helm");
   const user = await kubernetes.as({ name: "helm" });
@@ -120,10 +122,35 @@ test("Helm installs and uninstalls a hierarchy in one pass, and --wait notices a
   await user.helm("uninstall claim");
   await user.helm(`install network ${whole.path} --wait --timeout=150s`);
   expect(await root.run(GET_BLOCKS)).toBe(BLOCKS);
+  expect(await root.run(GET_VIPS)).toBe(VIPS);
   await user.helm(`upgrade network ${whole.path} --wait --timeout=150s`);
   expect(await root.run(GET_BLOCKS)).toBe(BLOCKS);
   await user.helm("uninstall network --wait --timeout=150s");
   expect(await root.run(GET_BLOCKS)).toBe("");
+});
+
+test("Helm does the same with the pools in etcd and in Redis", async () => {
+  const { namespace } = kubernetes;
+  await using chart = await temporaryFolder();
+  await using etcd = await startEtcd({ at: [{ namespace, ip: kubernetes.ip }] });
+  await using redis = await startRedis({}, { namespace });
+  await using afterwards = new AsyncDisposableStack();
+  afterwards.defer(async () => {
+    await server.restart();
+    await soon(root, "get ippools");
+  });
+  await writeHierarchy(chart.path);
+  for (const store of [
+    `etcd://${etcd.members[0].address}/pools`,
+    `redis://127.0.0.1:${redis.port}`,
+  ]) {
+    await server.restart([`--store=${store}`]);
+    for (const kind of ["ippools", "proxyvips"]) await soon(root, `get ${kind}`);
+    await root.helm(`install network ${chart.path} --wait --timeout=150s`);
+    expect([await root.run(GET_BLOCKS), await root.run(GET_VIPS)]).toEqual([BLOCKS, VIPS]);
+    await root.helm("uninstall network --wait --timeout=150s");
+    expect(await root.run("get ipam,proxyvips -A -o name")).toBe("");
+  }
 });
 
 test("a claim goes with its owner, and what it owns goes with it and not before", async () => {

@@ -10,9 +10,10 @@ import { claimManifest, listManifest, poolManifest } from "#test/kit/manifests.t
 import { startPoolsServer } from "#test/kit/pools-server.ts";
 import { socketDoor } from "#test/kit/socket-door.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
-import { BLOCKS, GET_BLOCKS, writeHierarchy } from "./hierarchy-files.ts";
+import { BLOCKS, GET_BLOCKS, GET_VIPS, VIPS, writeHierarchy } from "./hierarchy-files.ts";
 
-const READY = "wait --for=condition=Ready --all --timeout=100s ippools,ipclaims,ipallocations";
+const READY =
+  "wait --for=condition=Ready --all --timeout=100s ippools,ipclaims,ipallocations,proxyippools,proxyvips";
 const claim = (name: string) =>
   claimManifest(name, { poolRef: { name: "main" }, prefixLength: 32 });
 const OBJECTS = listManifest(
@@ -21,11 +22,11 @@ const OBJECTS = listManifest(
 );
 
 test.each([
-  ["apply -f DIR/templates", [0, 1, 2, 3, 4]],
-  ["apply -f DIR/templates", [4, 3, 2, 1, 0]],
-  ["apply -f DIR/templates", [2, 4, 0, 1, 3]],
-  ["apply --server-side -f DIR/templates", [3, 1, 2, 0, 4]],
-  ["apply -k DIR", [0, 1, 2, 3, 4]],
+  ["apply -f DIR/templates", [0, 1, 2, 3, 4, 5, 6, 7]],
+  ["apply -f DIR/templates", [7, 5, 6, 4, 3, 2, 1, 0]],
+  ["apply -f DIR/templates", [6, 2, 4, 5, 0, 1, 7, 3]],
+  ["apply --server-side -f DIR/templates", [5, 3, 1, 7, 2, 0, 6, 4]],
+  ["apply -k DIR", [0, 1, 2, 3, 4, 5, 6, 7]],
 ])(
   "kubectl %s installs a hierarchy in the order %j, and delete removes it",
   async (command, order) => {
@@ -37,6 +38,7 @@ test.each([
     for (const line of [apply, READY, apply])
       expect(await kubectl(line)).toMatchObject({ exitCode: 0 });
     expect((await kubectl(GET_BLOCKS)).text).toBe(BLOCKS);
+    expect((await kubectl(GET_VIPS)).text).toBe(VIPS);
     expect(await kubectl(apply.replace(/apply( --server-side)?/, "delete"))).toMatchObject({
       exitCode: 0,
     });

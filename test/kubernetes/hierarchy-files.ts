@@ -1,4 +1,4 @@
-// Three levels of pools with claims, as a folder that is also a kustomization and a Helm chart.
+// Three levels of pools with claims, and VIPs with their pool, as a folder that is also a kustomization and a Helm chart.
 
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -7,7 +7,13 @@ import { claimManifest, poolManifest } from "#test/kit/manifests.ts";
 
 const waitForPool = true;
 const finalizers = ["ipam.cocoonstack.io/in-use"];
-/** Sorted by kind or by name, each object comes before its pool. */
+const proxy = (kind: string, name: string, spec: object) => ({
+  apiVersion: "novaedge.io/v1alpha1",
+  kind,
+  metadata: { name },
+  spec,
+});
+/** Each object comes before its pool. */
 const HIERARCHY = [
   claimManifest("db", {
     poolSelector: { matchLabels: { tier: "zone" } },
@@ -22,14 +28,19 @@ const HIERARCHY = [
   ),
   poolManifest("b-region", { parentPoolRef: { name: "c-root" }, prefixLength: 20, waitForPool }),
   poolManifest("c-root", { cidr: "10.32.0.0/16" }),
+  proxy("ProxyVIP", "fixed", { address: "10.200.0.9/32", waitForPool }),
+  proxy("ProxyVIP", "named", { poolRef: { name: "vips" }, waitForPool }),
+  proxy("ProxyIPPool", "vips", { cidrs: ["10.200.0.0/28"] }),
 ].map((one) =>
-  one.kind === "IPPool" ? { ...one, metadata: { ...one.metadata, finalizers } } : one,
+  one.kind.endsWith("IPPool") ? { ...one, metadata: { ...one.metadata, finalizers } } : one,
 );
 export const GET_BLOCKS = "get ipclaims,ippools -o jsonpath={.items[*].status.allocatedCIDR}";
+export const GET_VIPS = "get proxyvips -o jsonpath={.items[*].status.allocatedAddress}";
+export const VIPS = "10.200.0.9/32 10.200.0.1/32";
 export const BLOCKS = "10.32.0.64/28 10.32.0.0/28 10.32.0.0/24 10.32.0.0/20 10.32.0.0/16";
 
 /** The manifests are in `templates`, in the given order. */
-export async function writeHierarchy(folder: string, order = [0, 1, 2, 3, 4]) {
+export async function writeHierarchy(folder: string, order = [...HIERARCHY.keys()]) {
   await mkdir(join(folder, "templates"));
   const manifests = Object.fromEntries(
     order.map((index, place) => [`templates/${place}.yaml`, HIERARCHY[index]]),
