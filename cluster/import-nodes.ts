@@ -1,6 +1,12 @@
 // A fleet that is there before its cluster: each node's block is set aside for it, so that no other gets it before it registers.
 
-import { type Prefix, containsPrefix, formatPrefix, overlaps } from "#core/address/prefix.ts";
+import {
+  type Prefix,
+  containsPrefix,
+  formatPrefix,
+  isSingle,
+  overlaps,
+} from "#core/address/prefix.ts";
 import { overlapsAmong } from "#core/cluster/block-index.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { CentralStore } from "./central-store.ts";
@@ -15,11 +21,14 @@ import { MAX_OPERATIONS, MAX_PAGE } from "./store.ts";
 export interface FleetNode {
   readonly node: string;
   readonly subnet: Prefix;
+  /** Its blocks beside the subnet. */
+  readonly further?: readonly Prefix[];
   /** Where that was read. */
   readonly source: string;
 }
 
-export interface ImportedNode extends FleetNode {
+/** One for each block, which is in `subnet`. */
+export interface ImportedNode extends Omit<FleetNode, "further"> {
   /** Of the machine that will register with this block. */
   readonly epoch: number;
   readonly isNew: boolean;
@@ -37,7 +46,7 @@ export async function planImport(
   config: ClusterConfig,
   fleet: readonly FleetNode[],
 ): Promise<ImportPlan> {
-  const blocks = await readBlocks(store, keys);
+  const blocks = await readWholeBlocks({ store, keys });
   const records = new Map<string, Pick<NodeRecord, "epoch" | "status">>();
   for (let first = 0; first < fleet.length; first += MAX_PAGE) {
     const some = fleet.slice(first, first + MAX_PAGE);
@@ -53,18 +62,27 @@ export async function planImport(
     }
   }
   const standing = new Map(blocks.map((block) => [formatPrefix(block.prefix), block]));
-  const nodes = fleet.map((one): ImportedNode => {
-    const isNew = standing.get(formatPrefix(one.subnet))?.node !== one.node;
-    return { ...one, epoch: (records.get(one.node)?.epoch ?? 0) + 1, isNew };
-  });
+  const owners = new Set(blocks.map(({ node, epoch }) => `${node}@${epoch}`));
+  const epochOf = (node: string): number => {
+    const { epoch = 0, status = FORGOTTEN } = records.get(node) ?? {};
+    return status === FORGOTTEN ? epoch + 1 : epoch;
+  };
+  // A record whose blocks are lost does not count.
+  const isRegistered = (node: string): boolean =>
+    records.get(node)?.epoch === epochOf(node) && owners.has(`${node}@${epochOf(node)}`);
+  const nodes = fleet.flatMap(({ node, subnet, further = [], source }) =>
+    // A registered node records its further blocks itself, and the file may be out of date.
+    [subnet, ...(isRegistered(node) ? [] : further)].map((block): ImportedNode => {
+      const isNew = standing.get(formatPrefix(block))?.node !== node;
+      return { node, subnet: block, source, epoch: epochOf(node), isNew };
+    }),
+  );
   return {
     nodes,
     problems: [
       ...namedTwice(fleet),
       ...nodes
-        .filter(
-          ({ node, isNew }) => isNew && (records.get(node)?.status ?? FORGOTTEN) !== FORGOTTEN,
-        )
+        .filter(({ node, isNew }) => isNew && isRegistered(node))
         .map((one) => `${inWords(one)} is registered already, with another block`),
       ...overlapping(nodes, blocks),
       ...inReserved(nodes, config),
@@ -74,6 +92,13 @@ export async function planImport(
       .map((one) => `${inWords(one)} lies outside the cluster's ranges; it stays its own`),
   };
 }
+
+/** A single address that has moved to another node is no overlap. */
+const readWholeBlocks = async ({
+  store,
+  keys,
+}: Pick<CentralStore, "store" | "keys">): Promise<readonly KnownBlock[]> =>
+  (await readBlocks(store, keys)).filter(({ prefix }) => !isSingle(prefix));
 
 const inWords = ({ node, subnet, source }: FleetNode): string =>
   `${formatPrefix(subnet)} of ${node} (${source})`;
@@ -132,7 +157,7 @@ export async function importNodes(
     if (!outcome.made) throw taken("one of the blocks");
   }
   const own = new Set(added.map(({ subnet }) => keys.block(subnet)));
-  const pairs = overlapsAmong(await readBlocks(store, keys)).filter((pair) =>
+  const pairs = overlapsAmong(await readWholeBlocks({ store, keys })).filter((pair) =>
     pair.some(({ prefix }) => own.has(keys.block(prefix))),
   );
   for (const pair of pairs) {

@@ -58,9 +58,11 @@ export class Keys {
   }
   /** The tombstone of the last epoch of this name that was forgotten, reclaimed or taken over. */
   readonly ended = (node: string): string => `${this.root}/ended/${node}`;
+  get allDisputes(): string {
+    return `${this.root}/guards/disputes/`;
+  }
   /** Written by a broker that holds addresses which the store records for `node`. */
-  readonly disputes = (node: string, broker = ""): string =>
-    `${this.root}/guards/disputes/${node}/${broker}`;
+  readonly disputes = (node: string, broker = ""): string => `${this.allDisputes}${node}/${broker}`;
   readonly reclaim = (node = ""): string => `${this.root}/reclaim/${node}`;
   /** There while a machine is at work that takes the node's place. */
   readonly heirs = (node = ""): string => `${this.root}/heirs/${node}`;

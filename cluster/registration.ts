@@ -14,6 +14,7 @@ import {
 import { type Applicant, type Block, type ClusterView, admit } from "#core/cluster/membership.ts";
 import { BrokerError } from "#core/errors.ts";
 import { admissionError, noCluster } from "./admission-error.ts";
+import { claimedByOthers } from "./claimed-blocks.ts";
 import { type Keys, parseBlock } from "./keys.ts";
 import { keepPoolsApart } from "./pools-apart.ts";
 import { predecessorsAfter } from "./predecessors.ts";
@@ -237,7 +238,7 @@ async function look(store: Store, keys: Keys, { node, serves }: Applicant): Prom
     config: settings,
     view: {
       ranges: settings,
-      blocks: serves === true ? blocks : [...blocks, ...(await subnetsOfOthers(store, keys, node))],
+      blocks: serves === true ? blocks : [...blocks, ...(await claimedByOthers(store, keys, node))],
       living,
       tombstone: understood(keys, ended, readTombstone),
       known: record === undefined ? undefined : { ...record, subnet: prefix },
@@ -250,18 +251,6 @@ async function look(store: Store, keys: Keys, { node, serves }: Applicant): Prom
     })),
     revisionOf: (block) => revisions.get(keys.block(block)) ?? "absent",
   };
-}
-
-/** A node that is switched off cannot restore the key of its block. Its subnet stays taken while either key is there. */
-export async function subnetsOfOthers(
-  store: Store,
-  keys: Keys,
-  node: string,
-): Promise<readonly Block[]> {
-  return (await readNamed(store, keys.subnets(), MAX_BLOCKS)).flatMap(({ name, value }) => {
-    const prefix = parsePrefix(value);
-    return prefix === undefined || name === node ? [] : [{ prefix, node: name, epoch: 0 }];
-  });
 }
 
 export interface KnownBlock extends Block {

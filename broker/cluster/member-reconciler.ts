@@ -3,7 +3,7 @@
 
 import { randomUUID } from "node:crypto";
 import { type Prefix, containsPrefix, formatPrefix, isSingle } from "#core/address/prefix.ts";
-import { type Block, rivalsOf } from "#core/cluster/membership.ts";
+import { type Block, isOutdated, rivalsOf } from "#core/cluster/membership.ts";
 import { BrokerError, type ErrorCode, toBrokerError } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import { SET_UP_ANEW, noCluster } from "#cluster/admission-error.ts";
@@ -216,17 +216,17 @@ export class MemberReconciler {
     const lacking = claimant.held.filter((block) =>
       missing.some((one) => containsPrefix(one, block)),
     );
-    const rivals = await findRivals(central, claimant, lacking);
+    const named = { ...member, node: claimant.node };
+    const owners = await findRivals(central, claimant, lacking);
+    const rivals = owners.filter((block) => !isOutdated(block, named, lacking));
     const { clones, overlaps: claimed } = await readDisputes(central, claimant);
     await this.#dispute(central, claimant, rivals, claimed);
     const free = lacking.filter((block) => rivalsOf(rivals, [block]).length === 0);
     if (free.length > 0)
-      await restoreBlocks(central, { ...member, node: claimant.node }, free).catch(
-        (thrown: unknown) => {
-          // A pool of `serve` lies there, which the grower reports; or a node took it just now, which the next pass sees.
-          if (toBrokerError(thrown).code !== "address-unavailable") throw thrown;
-        },
-      );
+      await restoreBlocks(central, named, free).catch((thrown: unknown) => {
+        // A pool of `serve` lies there, which the grower reports; or a node took it just now, which the next pass sees.
+        if (toBrokerError(thrown).code !== "address-unavailable") throw thrown;
+      });
     return clones;
   }
 

@@ -4,6 +4,7 @@ import type { Command } from "commander";
 import { formatPrefix, parsePrefix } from "#core/address/prefix.ts";
 import { BrokerError } from "#core/errors.ts";
 import { readCluster } from "#cluster/cluster-settings.ts";
+import { openBlocks } from "#cluster/growth/recorded-blocks.ts";
 import {
   type FleetNode,
   type ImportedNode,
@@ -57,7 +58,7 @@ async function readNodeFile(path: string): Promise<FleetNode> {
   const pool = await readPoolFile(path);
   const subnet = parsePrefix(pool?.subnet ?? "");
   if (pool !== undefined && pool.nodeName !== "" && subnet !== undefined)
-    return { node: pool.nodeName, subnet, source: path };
+    return { node: pool.nodeName, subnet, further: openBlocks(pool.blocks), source: path };
   const why = pool === undefined ? "does not exist" : "names no node";
   throw new BrokerError("invalid-config", `${path} ${why}`, {
     hint: "copy /var/lib/cocoon/net/pool.json of each node; nodeName in it is the node's name",

@@ -9,18 +9,14 @@ import {
   prefixSize,
 } from "#core/address/prefix.ts";
 import { chooseSubnet } from "#core/cluster/choose-subnet.ts";
-import type { Block } from "#core/cluster/membership.ts";
+import { type Block, isOutdated, rivalsOf } from "#core/cluster/membership.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
+import { claimedByOthers } from "#cluster/claimed-blocks.ts";
 import { readWithin } from "#cluster/read-addresses.ts";
 import { type ClusterConfig, readClusterConfig, readBlock } from "#cluster/records.ts";
 import { awaitRecovery } from "#cluster/recovery.ts";
-import {
-  type KnownBlock,
-  type Member,
-  readBlocks,
-  subnetsOfOthers,
-} from "#cluster/registration.ts";
+import { type KnownBlock, type Member, readBlocks } from "#cluster/registration.ts";
 import { setAside } from "#cluster/set-aside.ts";
 import { settle } from "#cluster/settle.ts";
 import { type KeyChange, MAX_OPERATIONS } from "#cluster/store.ts";
@@ -101,7 +97,8 @@ export async function restoreBlocks(
   member: NamedMember,
   had: readonly Prefix[],
 ): Promise<void> {
-  await take(central, member, (_config, blocks) => {
+  await take(central, member, (_config, all) => {
+    const blocks = rivalsOf(all, had).filter((block) => !isOutdated(block, member, had));
     const others = blocks.filter((block) => !isOwn(block, member));
     for (const prefix of had) {
       const other = others.find((block) => overlaps(block.prefix, prefix));
@@ -124,8 +121,8 @@ async function takeFree(
 ): Promise<readonly Prefix[]> {
   const { store, keys } = central;
   await awaitRecovery(store, keys);
-  const subnets = await subnetsOfOthers(store, keys, member.node);
-  return take(central, member, (config, blocks) => choose(config, [...blocks, ...subnets]));
+  const claimed = await claimedByOthers(store, keys, member.node);
+  return take(central, member, (config, blocks) => choose(config, [...blocks, ...claimed]));
 }
 
 async function take(
@@ -139,7 +136,9 @@ async function take(
     const config = understood(keys, seen[0], readClusterConfig);
     if (config === undefined)
       throw new BrokerError("no-pool", `${keys.shown(keys.config)} is missing`);
-    const chosen = choose(config, await readBlocks(store, keys));
+    const blocks = await readBlocks(store, keys);
+    const chosen = choose(config, blocks);
+    const revisions = new Map(blocks.map(({ prefix, revision }) => [keys.block(prefix), revision]));
     const { node, epoch } = member;
     const taken = await setAside(
       { store, keys },
@@ -149,7 +148,7 @@ async function take(
     const conditions = [
       member.fence,
       ...looked.map((key, index) => ({ key, is: seen[index]?.revision ?? "absent" }) as const),
-      ...taken.conditions,
+      ...taken.conditions.map(({ key, is }) => ({ key, is: revisions.get(key) ?? is })),
     ];
     const outcome = await settle(store, conditions, taken.changes);
     if (outcome.made) return chosen;

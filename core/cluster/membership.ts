@@ -101,9 +101,11 @@ export function admit(applicant: Applicant, view: ClusterView): Admission {
       return block === undefined ? { epoch, subnet, held: true } : { refused: "overlap", block };
     }
   }
-  const epoch = isKnown ? latest : Math.max(latest + 1, identity.epoch, identity.formerEpoch ?? 0);
+  const ownEpoch = Math.max(identity.epoch, identity.formerEpoch ?? 0);
+  const epoch = isKnown ? latest : Math.max(latest + 1, ownEpoch);
   // What an earlier machine of its name had was free before a later one could get it: the store has forgotten that.
-  const isAhead = identity.epoch > latest;
+  // Without a record, such a block may also be the one that `cluster import` reserved for this machine.
+  const isAhead = (known === undefined ? ownEpoch : identity.epoch) > latest;
   const isOwn = (block: Block): boolean =>
     block.node === node &&
     (block.epoch === epoch || (isAhead && applicant.subnet !== undefined && block.epoch < epoch));
@@ -128,6 +130,17 @@ export function admit(applicant: Applicant, view: ClusterView): Admission {
 /** The blocks that overlap those that a node holds. A single address that has moved away is no overlap. */
 export const rivalsOf = (blocks: readonly Block[], held: readonly Prefix[]): readonly Block[] =>
   blocks.filter(({ prefix }) => !isSingle(prefix) && held.some((own) => overlaps(own, prefix)));
+
+/**
+ * Whether a block that a member holds is recorded under its name in an earlier epoch, as by `cluster import` or in a restored
+ * store. The member may record it as its own.
+ */
+export const isOutdated = (
+  block: Block,
+  { node, epoch }: Pick<Block, "node" | "epoch">,
+  held: readonly Prefix[],
+): boolean =>
+  block.node === node && block.epoch < epoch && held.some((own) => isSame(own, block.prefix));
 
 /** The session of a process of this machine and boot that ended without a word. */
 const isEarlierSelf = (living: LivingNode, { identity, bootId }: Applicant): boolean =>

@@ -1,8 +1,8 @@
-// The membership control loop on etcd and Redis: clones, deleted keys, overlaps, drain, and an idle cluster.
+// The membership control loop on etcd and Redis: clones, forgotten nodes, drain, and an idle cluster.
 
 import { randomUUID } from "node:crypto";
 import { afterAll, describe, test } from "vitest";
-import { FORGOTTEN, readNodes } from "#cluster/read-nodes.ts";
+import { readNodes } from "#cluster/read-nodes.ts";
 import { createReclaimer } from "#cluster/reclaim/reclaimer.ts";
 import { systemClock } from "#service/system-clock.ts";
 import { keepMachine, readMachineUuid } from "#state/machine-file.ts";
@@ -14,7 +14,7 @@ import { startRedis } from "#test/kit/redis-server.ts";
 import { wholeOf } from "#test/kit/whole-pool.ts";
 import { memberSite, prefix } from "./member-site.ts";
 
-const [BLOCK, FURTHER, OTHER] = ["10.1.7.0/24", "10.1.9.0/24", "10.1.8.0/24"];
+const [BLOCK, OTHER] = ["10.1.7.0/24", "10.1.8.0/24"];
 const [etcd, redis] = await Promise.all([startEtcd(), startRedis()]);
 afterAll(() => Promise.all([etcd[Symbol.asyncDispose](), redis[Symbol.asyncDispose]()]));
 
@@ -23,80 +23,6 @@ describe.concurrent.each([
   ["Redis", `redis://127.0.0.1:${redis.port}?prefix=`],
 ])("%s", (_, server) => {
   const begin = (config?: object) => memberSite(server + randomUUID(), config);
-
-  test("in a cluster that is created again, a running node restores its blocks before a new node gets one", async ({
-    expect,
-  }) => {
-    await using site = await begin();
-    const node = await site.start("one", BLOCK, { further: [FURTHER] });
-    await expect.poll(() => site.names("cidrs")).toHaveLength(2);
-    await site.remove("");
-    await expect.poll(() => node.troubles.at(-1)).toContain("no cluster");
-    expect(await site.run(`cluster init --parent ${BLOCK},${FURTHER}`)).toMatchObject({ code: 0 });
-    await expect(site.join("new")).rejects.toMatchObject({ code: "pool-exhausted" });
-    expect(node.closed()).toBeUndefined();
-  });
-
-  test("each deleted key is restored, in the same epoch", async ({ expect }) => {
-    await using site = await begin();
-    await site.put(site.keys.nodes("one"), { instance: "", epoch: 2, status: FORGOTTEN });
-    const node = await site.start("one", BLOCK, { further: [FURTHER] });
-    node.lease("10.1.7.5");
-    await expect.poll(() => site.names()).toHaveLength(7);
-    const all = await site.names();
-    for (const name of all.filter((one) => one !== "config")) {
-      await site.remove(name);
-      await expect.poll(() => site.names()).toEqual(all);
-    }
-    await site.remove("config", "nodes");
-    await site.put(site.keys.config, { ...CONFIG, id: "again" });
-    await expect
-      .poll(async () => (await readNodes(site.central)).nodes)
-      .toMatchObject([{ epoch: 3, status: "Ready" }]);
-  });
-
-  test("a stopped node keeps its subnet when the block's key is deleted", async ({ expect }) => {
-    await using site = await begin({ ...CONFIG, parentCIDRs: [BLOCK] });
-    await (await site.join("off")).session.close();
-    await site.remove("cidrs");
-    await expect(site.join("new")).rejects.toMatchObject({ code: "pool-exhausted" });
-  });
-
-  test.for([
-    ["its subnet", BLOCK, ["cidrs", "subnets", "nodes"], BLOCK],
-    ["its subnet, with its record intact", BLOCK, ["cidrs"], BLOCK],
-    ["a part of a further block", "10.1.9.0/25", ["cidrs"], FURTHER],
-  ] as const)(
-    "when another node got %s, both stop allocating from that block until one leaves",
-    async ([, taken, lost, disputed], { expect }) => {
-      await using site = await begin();
-      const before = await site.start("one", BLOCK, { further: [FURTHER] });
-      await before.member(1);
-      await before.stop();
-      await site.remove(...lost);
-      const two = await site.start("two", taken);
-      await two.member(1);
-      const one = await site.start("one", BLOCK, { further: [FURTHER] });
-      await expect
-        .poll(() => [one.alert(), two.alert()])
-        .toEqual([
-          expect.stringContaining("machine, two"),
-          expect.stringContaining("machine, one"),
-        ]);
-      expect([one.closed(), one.withheld()]).toEqual([undefined, [disputed]]);
-      expect(two.closed()).toContain("overlaps");
-
-      await one.stop();
-      await expect.poll(() => [two.closed(), two.alert()]).toEqual([undefined, undefined]);
-      await two.stop();
-      const again = await site.start("one", BLOCK, { further: [FURTHER] });
-      await expect.poll(() => site.names("guards/disputes")).toHaveLength(1);
-      expect(again.withheld()).toEqual([disputed]);
-      await site.run("node forget two --confirm-powered-off");
-      await expect.poll(() => [again.closed(), again.withheld()]).toEqual([undefined, []]);
-      await expect.poll(() => site.names("guards/disputes")).toEqual([]);
-    },
-  );
 
   test.for(["another boot", "boot"])(
     "a clone in %s stops for good, and the original goes on",

@@ -1,0 +1,32 @@
+// Blocks that nodes hold although the blocks' own keys may be lost. They are not free.
+
+import { parsePrefix } from "#core/address/prefix.ts";
+import type { Block } from "#core/cluster/membership.ts";
+import type { Keys } from "./keys.ts";
+import { readNamed } from "./read-all.ts";
+import { MAX_NODES } from "./read-nodes.ts";
+import { readDispute } from "./records.ts";
+import type { Store } from "./store.ts";
+
+/** A node that is switched off cannot restore its keys, and neither can one that an overlap keeps from registering. */
+export async function claimedByOthers(
+  store: Store,
+  keys: Keys,
+  own: string,
+): Promise<readonly Block[]> {
+  const subnets = await readNamed(store, keys.subnets(), MAX_NODES);
+  const disputes = await readNamed(store, keys.allDisputes, MAX_NODES);
+  const claims = [
+    ...subnets.map(({ name, value }) => ({
+      node: name,
+      blocks: [parsePrefix(value) ?? []].flat(),
+    })),
+    ...disputes.flatMap(({ value }) => {
+      const read = readDispute(value);
+      return "value" in read ? [read.value] : [];
+    }),
+  ];
+  return claims
+    .filter(({ node }) => node !== own)
+    .flatMap(({ node, blocks }) => blocks.map((prefix) => ({ prefix, node, epoch: 0 })));
+}
