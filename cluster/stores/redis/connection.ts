@@ -9,6 +9,8 @@ import type { RedisAddress, Server } from "./address.ts";
 import { faultOf, unavailable } from "./fault.ts";
 
 const CONNECT_LIMIT = 3 * SECOND;
+/** Until the first TCP keepalive. It finds a server that was replaced without a reset, within a new cluster's recovery time. */
+const KEEPALIVE = 2 * SECOND;
 /** Commands without an answer on one connection. */
 const MAX_WAITING = 10_000;
 /** Bytes of a password file or a bundle of certificates. */
@@ -45,7 +47,15 @@ export async function connectTo(
   // Hosted servers choose their certificate by SNI, which must not be an IP address.
   const sni = "tls" in tls && isIP(host) === 0 ? { servername: host } : {};
   const client = createClient({
-    socket: { host, port, connectTimeout: CONNECT_LIMIT, reconnectStrategy: false, ...tls, ...sni },
+    socket: {
+      host,
+      port,
+      connectTimeout: CONNECT_LIMIT,
+      reconnectStrategy: false,
+      keepAliveInitialDelay: KEEPALIVE,
+      ...tls,
+      ...sni,
+    },
     ...credentials,
     database,
     RESP: 2,

@@ -69,12 +69,14 @@ export function createLink(address: RedisAddress, history: History): Link {
     }
   }
 
-  async function attempt(call: Call): Promise<unknown> {
+  async function attempt(call: Call, lostBefore: BrokerError | undefined): Promise<unknown> {
     const { writes = false } = call;
     const found = await ready();
     const { connection } = found;
     const lost = history.lost();
-    if (writes && lost !== undefined) throw lost;
+    // A read that waits would delay the news that the new connection has brought.
+    const waitsInVain = call.blocks !== undefined && lost !== lostBefore;
+    if (lost !== undefined && (writes || waitsInVain)) throw lost;
     // Whoever mends the server need not restart us: it is asked again.
     if (writes && found.refusal !== undefined)
       found.refusal = await greet(connection, address, history);
@@ -86,9 +88,10 @@ export function createLink(address: RedisAddress, history: History): Link {
     const end = performance.now() + PATIENCE;
     let doubt: BrokerError | undefined;
     let rest = FIRST_PAUSE;
+    const lostBefore = history.lost();
     for (let tried = 1; ; tried++)
       try {
-        return await attempt(call);
+        return await attempt(call, lostBefore);
       } catch (thrown) {
         const error = toBrokerError(thrown);
         if (error.code === "outcome-unknown") doubt = error;

@@ -71,6 +71,7 @@ export async function* watchChanges(
       if (changes.length > 0) yield { changes, revision: next };
     } catch (thrown) {
       if (signal.aborted) return;
+      if (history.lost() !== lostBefore) return yield { restart: true };
       trouble(toBrokerError(thrown));
       await pause(AFTER_FAILURE, undefined, { signal }).catch(() => undefined);
     }
