@@ -80,7 +80,8 @@ export class MemberReconciler {
     | { readonly joined: Joined; readonly beat: Heartbeat; readonly end: () => void }
     | undefined;
   #lease: { readonly session: Session; readonly seconds: number } | undefined;
-  #wasMember = false;
+  /** The connection on which this broker registered last. */
+  #memberOn: CentralStore | undefined;
   #rivals: readonly Rival[] = [];
   #filed: readonly string[] = [];
   /** The single addresses that the store lacked at the last pass. */
@@ -129,6 +130,8 @@ export class MemberReconciler {
         return current.beat({ entry, record, isDrained, rules, clones });
       }
     }
+    // This connection may refuse to write to an emptied store. The next one must be ready when the cluster is created again.
+    if (!own.hasCluster && this.#memberOn === central) throw noCluster(central.keys);
     const refusal = own.hasCluster ? await this.#register(central, own) : noCluster(central.keys);
     trouble(refusal);
     if (refusal === undefined) return 0;
@@ -164,7 +167,7 @@ export class MemberReconciler {
       return new BrokerError("node-replaced", kept.ended, { hint: SET_UP_ANEW });
     const { session, seconds } = await this.#session(central);
     // A state folder has one broker at a time. One that took our place runs on a copy, even with the same boot ID.
-    const other = this.#wasMember ? own.session?.broker : undefined;
+    const other = this.#memberOn ? own.session?.broker : undefined;
     const about = {
       ...options.about(),
       ...withClones(own.record, other === undefined || other === this.#broker ? [] : [other]),
@@ -175,7 +178,7 @@ export class MemberReconciler {
       about,
       serves: true,
       broker: this.#broker,
-      restores: this.#wasMember,
+      restores: this.#memberOn !== undefined,
     };
     let member: Member;
     try {
@@ -193,7 +196,7 @@ export class MemberReconciler {
       beat: heartbeat(central, member, { ...options, now: () => performance.now() }),
       end: () => superseded.abort(),
     };
-    this.#wasMember = true;
+    this.#memberOn = central;
     options.joined(member);
     return undefined;
   }

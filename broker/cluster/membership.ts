@@ -1,7 +1,7 @@
 // Task: runs the membership control loop and the store copy of the leases, over any number of connections. No request waits for it.
 
 import { BrokerError, asError, inWords, toBrokerError } from "#core/errors.ts";
-import { MINUTE, type Millis, SECOND } from "#core/time.ts";
+import { type Millis, SECOND } from "#core/time.ts";
 import { type Task, pause, runTasks } from "#broker/task.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { type LoopOptions, type Loops, createLoops } from "./member-loops.ts";
@@ -11,8 +11,18 @@ import { type Joined, MemberReconciler } from "./member-reconciler.ts";
 const RECONNECT: readonly [Millis, Millis] = [SECOND / 4, SECOND];
 /** The same where the store keeps refusing. */
 const BACK_OFF: readonly [Millis, Millis] = [5 * SECOND, 15 * SECOND];
-/** Failures of one kind within this time count as repeated. */
-const REPEATED: Millis = MINUTE;
+/** A connection that lasted so long was accepted, so its failure is no repeat of the one before. */
+const ACCEPTED: Millis = 5 * SECOND;
+
+/** `before`: the failure that ended the previous connection. `lasted`: how long this one was in use. */
+export const reconnectWait = (
+  { code, message }: BrokerError,
+  before: BrokerError | undefined,
+  lasted: Millis,
+): readonly [least: Millis, random: Millis] =>
+  code !== "store-unavailable" && message === before?.message && lasted < ACCEPTED
+    ? BACK_OFF
+    : RECONNECT;
 
 export interface MembershipOptions extends LoopOptions {
   /** Opened when the task runs: a node with a store that is away starts like any other. */
@@ -70,19 +80,16 @@ export function createMembership(options: MembershipOptions): Membership {
     },
     touch: () => loops?.copySoon(),
     async run(signal) {
-      let last = { message: "", at: 0 };
-      while (!signal.aborted && reconciler.final === undefined)
-        await connect(signal).catch(async (thrown: unknown) => {
-          if (reconciler.final !== undefined) return;
-          const error = toBrokerError(thrown);
-          trouble(error);
-          const isRepeated =
-            error.message === last.message && performance.now() - last.at < REPEATED;
-          last = { message: error.message, at: performance.now() };
-          const [least, more] =
-            isRepeated && error.code !== "store-unavailable" ? BACK_OFF : RECONNECT;
-          await pause(least + options.random() * more, signal);
-        });
+      let before: BrokerError | undefined;
+      while (!signal.aborted && reconciler.final === undefined) {
+        const begun = performance.now();
+        const error = await connect(signal).then(() => undefined, toBrokerError);
+        if (error === undefined || reconciler.final !== undefined) continue;
+        trouble(error);
+        const [least, more] = reconnectWait(error, before, performance.now() - begun);
+        before = error;
+        await pause(least + options.random() * more, signal);
+      }
       if (reconciler.final === undefined) return;
       const { error, endsBroker } = reconciler.final;
       trouble(error);

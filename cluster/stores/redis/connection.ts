@@ -10,7 +10,7 @@ import { faultOf, unavailable } from "./fault.ts";
 
 const CONNECT_LIMIT = 3 * SECOND;
 /** Until the first TCP keepalive. It finds a server that was replaced without a reset, within a new cluster's recovery time. */
-const KEEPALIVE = 2 * SECOND;
+const KEEPALIVE = { keepAliveInitialDelay: 2 * SECOND };
 /** Commands without an answer on one connection. */
 const MAX_WAITING = 10_000;
 /** Bytes of a password file or a bundle of certificates. */
@@ -52,7 +52,7 @@ export async function connectTo(
       port,
       connectTimeout: CONNECT_LIMIT,
       reconnectStrategy: false,
-      keepAliveInitialDelay: KEEPALIVE,
+      ...KEEPALIVE,
       ...tls,
       ...sni,
     },
