@@ -86,6 +86,8 @@ export function createMembership(options: MembershipOptions): Membership {
         const error = await connect(signal).then(() => undefined, toBrokerError);
         if (error === undefined || reconciler.final !== undefined) continue;
         trouble(error);
+        // The store was emptied, and answers. The next connection waits for the cluster.
+        if (error.code === "no-pool") continue;
         const [least, more] = reconnectWait(error, before, performance.now() - begun);
         before = error;
         await pause(least + options.random() * more, signal);

@@ -5,9 +5,11 @@ import { writeFile } from "node:fs/promises";
 import { afterAll, describe, test } from "vitest";
 import { FORGOTTEN, readNodes } from "#cluster/read-nodes.ts";
 import { CONFIG } from "#test/kit/central-store.ts";
+import { startMember } from "#test/kit/cluster-member.ts";
 import { startEtcd } from "#test/kit/etcd-server.ts";
 import { startRedis } from "#test/kit/redis-server.ts";
 import { poolFile } from "#test/kit/serving-node.ts";
+import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 import { memberSite, prefix } from "./member-site.ts";
 
 const [BLOCK, FURTHER] = ["10.1.7.0/24", "10.1.9.0/24"];
@@ -20,17 +22,40 @@ describe.concurrent.each([
 ])("%s", (_, server) => {
   const begin = (config?: object) => memberSite(server + randomUUID(), config);
 
-  test("in a cluster that is created again, a running node restores its blocks before a new node gets one", async ({
+  // Alone, because the node has five seconds and shares this process.
+  test(
+    "in a cluster that is created again, a running node restores its blocks before a new node gets one",
+    { concurrent: false },
+    async ({ expect }) => {
+      await using site = await begin();
+      const node = await site.start("one", BLOCK, { further: [FURTHER] });
+      await expect.poll(() => site.names("cidrs")).toHaveLength(2);
+      await site.remove("");
+      await expect.poll(() => node.troubles.at(-1)).toContain("no cluster");
+      expect(await site.run(`cluster init --parent ${BLOCK},${FURTHER}`)).toMatchObject({
+        code: 0,
+      });
+      await expect(site.join("new")).rejects.toMatchObject({ code: "pool-exhausted" });
+      expect(node.closed()).toBeUndefined();
+    },
+  );
+
+  test("a node reconnects once to an emptied store, before the cluster is created again", async ({
     expect,
   }) => {
     await using site = await begin();
-    const node = await site.start("one", BLOCK, { further: [FURTHER] });
-    await expect.poll(() => site.names("cidrs")).toHaveLength(2);
+    await using folder = await temporaryFolder();
+    let connections = 0;
+    await using node = startMember(`${folder.path}/member.json`, () => {
+      connections++;
+      return site.open();
+    });
+    await node.member(1);
     await site.remove("");
-    await expect.poll(() => node.troubles.at(-1)).toContain("no cluster");
-    expect(await site.run(`cluster init --parent ${BLOCK},${FURTHER}`)).toMatchObject({ code: 0 });
-    await expect(site.join("new")).rejects.toMatchObject({ code: "pool-exhausted" });
-    expect(node.closed()).toBeUndefined();
+    await expect.poll(() => connections).toBe(2);
+    await site.put(site.keys.config, CONFIG);
+    await node.member(2);
+    expect(connections).toBe(2);
   });
 
   test("each deleted key is restored, in the same epoch", async ({ expect }) => {

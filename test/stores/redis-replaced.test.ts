@@ -2,13 +2,10 @@
 
 import { rm } from "node:fs/promises";
 import { expect, test } from "vitest";
-import { openCentralStore } from "#cluster/open-store.ts";
 import { parseRedisAddress } from "#cluster/stores/redis/address.ts";
 import { openRedisStore } from "#cluster/stores/redis/open.ts";
 import { systemClock } from "#service/system-clock.ts";
 import { follow, put } from "#test/kit/central-client.ts";
-import { CONFIG } from "#test/kit/central-store.ts";
-import { startMember } from "#test/kit/cluster-member.ts";
 import { run } from "#test/kit/process.ts";
 import { startRedis } from "#test/kit/redis-server.ts";
 
@@ -28,26 +25,4 @@ test("a watcher probes its idle connection, and reports the loss without another
   await watch.done;
   expect(watch.seen).toEqual([{ restart: true }]);
   expect(await server.command("INFO", "commandstats")).not.toContain("xread");
-});
-
-test("a node reconnects to the empty store before the cluster is created again", async () => {
-  await using server = await startRedis();
-  const open = () =>
-    openCentralStore(`redis://127.0.0.1:${server.port}`, { clock: systemClock, trouble: () => {} });
-  async function create(): Promise<void> {
-    const { store, keys } = await open();
-    await using _store = store;
-    await put(store, keys.config, JSON.stringify(CONFIG));
-  }
-  await create();
-  let connections = 0;
-  await using node = startMember(`${server.folder}/member.json`, () => (connections++, open()));
-  await node.member(1);
-  // A write that is still due would find the loss by itself.
-  await expect.poll(() => server.command("HVALS", "{cocoon-net}entries")).toMatch(/"lastSeen":"\d/);
-  await server.command("FLUSHALL");
-  await expect.poll(() => connections).toBe(2);
-  await create();
-  await node.member(2);
-  expect(connections).toBe(2);
 });
