@@ -4,6 +4,7 @@ import { setImmediate } from "node:timers/promises";
 import { parseIp, parseMac } from "#core/address/address.ts";
 import { formatPrefix, prefixLast, prefixSize } from "#core/address/prefix.ts";
 import type { Range } from "#core/address/range.ts";
+import { poolSize } from "#core/space/pool.ts";
 import { type Addresses, CELLS, type Holder, type Kind, type Query, ipv4Number } from "./view.ts";
 
 /** The map of a larger block shows this many addresses. The table still finds all. */
@@ -32,12 +33,14 @@ export async function mapAddresses(
   let found: Numbered[] = [];
   let selected: Holder | undefined;
   let [seen, total] = [0, 0];
+  let free = Number(poolSize(ranges.filter(({ family }) => family === 4)));
   for (const holder of holders) {
     const value = ipv4Number(holder.ip) || Number.MAX_SAFE_INTEGER;
     const isMatch = matches(holder);
     const block = blocks.find(({ first, cells }) => value >= first && value < first + cells.length);
     const cell =
       isMatch && query.find !== "" ? CELLS[holder.kind].toUpperCase() : CELLS[holder.kind];
+    if (block?.cells[value - block.first] === CELLS.free.charCodeAt(0)) free--;
     if (block !== undefined) block.cells[value - block.first] = cell.charCodeAt(0);
     counts[holder.kind] = (counts[holder.kind] ?? 0) + 1;
     if (holder.ip === query.ip) selected = holder;
@@ -53,7 +56,7 @@ export async function mapAddresses(
     maps: blocks.map((block) => ({ ...block, cells: block.cells.toString("latin1") })),
     rows: lowest(found, query.rows).map(({ holder }) => holder),
     total,
-    counts,
+    counts: { ...counts, free },
     selected,
   };
 }

@@ -62,6 +62,10 @@ export interface Usage {
   readonly used: string;
   /** How many parents a pool has. */
   readonly depth: number;
+  /** Absent when the row needs no attention. */
+  readonly severity?: "problem" | "warning" | undefined;
+  /** When a node without a session last wrote to the store. */
+  readonly silentSince?: number | undefined;
 }
 
 export interface Listing<Row> {
@@ -79,6 +83,8 @@ export interface View {
   readonly title: string;
   readonly now: number;
   readonly summary: string;
+  /** How to enlarge the pool, while it is forecast to run out. */
+  readonly enlarge?: string | undefined;
   readonly problems: readonly PageProblem[];
   /** What this view cannot show, and why. */
   readonly notes: readonly string[];

@@ -28,6 +28,7 @@ export interface NodeSource {
   readonly history: Pick<History, "query" | "forecast">;
   readonly portOf: PortOf;
   readonly problems: () => Promise<readonly Problem[]>;
+  readonly enlarge: () => string;
   readonly onCommit: (action: () => void) => void;
 }
 
@@ -82,11 +83,13 @@ export function nodeView(source: NodeSource): (query: Query) => Promise<View> {
     const ip = parseIp(subject);
     // Past leases change only when the subject's present ones do.
     const present = ip === undefined ? mapped.addresses.rows : ledger.lease(ip);
+    const forecast = history.forecast();
     return {
       ...mapped,
       title: source.name,
       now: clock.now() + clock.ahead(),
-      summary: `${leased} of ${size} addresses leased, ${free} free; ${history.forecast().text}.`,
+      summary: `${leased} of ${size} addresses leased, ${free} free; ${forecast.text}.`,
+      enlarge: forecast.fullAt === undefined ? undefined : source.enlarge(),
       problems: await source.problems(),
       earlier: await pastLeases(subject && JSON.stringify([subject, present]), () =>
         earlierOf(subject),

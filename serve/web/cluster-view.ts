@@ -16,11 +16,10 @@ import type { Objects } from "#serve/objects.ts";
 import { mapAddresses } from "#web/address-maps.ts";
 import { sharedResults } from "#web/shared-results.ts";
 import type { Addresses, Holder, PageProblem, Query, Usage, View } from "#web/view.ts";
+import { NEARLY_FULL_PERCENT, problemsOf } from "./cluster-problems.ts";
 import { poolRows } from "./pool-rows.ts";
 
-const NEARLY_FULL_PERCENT = 90;
 const HEALTHY: readonly string[] = ["Ready", "Draining", "Standby", "Expected"];
-const MAX_NAMED = 3;
 /** A search reads every address in the store, so its source is kept for a while. */
 const SEARCH_LIFETIME_MS = 10_000;
 const MAX_SEARCHED = 262_144;
@@ -87,57 +86,28 @@ export function clusterView(
       addresses: await addressesOf(query, seen, notes),
       notes,
       cluster: {
-        nodes: nodes.filter(matcherOf(query.find)),
+        nodes: nodes.filter((row) => row.name === query.node || matcherOf(query.find)(row)),
         pools: { rows: found.slice(0, query.rows), total: found.length },
       },
     };
   };
 }
 
-function problemsOf(nodes: readonly Usage[], pools: readonly Usage[]): readonly PageProblem[] {
-  const isFull = ({ percent }: Usage): boolean => percent >= NEARLY_FULL_PERCENT;
-  const groups = [
-    {
-      rows: nodes.filter(({ status }) => !HEALTHY.includes(status)),
-      severity: "problem",
-      what: "Nodes that are not ready",
-      next: "cocoon-net nodes",
-    },
-    {
-      rows: nodes.filter(isFull),
-      severity: "warning",
-      what: "Nodes that are nearly full",
-      next: "on each of them: cocoon-net pool add",
-    },
-    {
-      rows: pools.filter(isFull),
-      severity: "warning",
-      what: "Pools that are nearly full",
-      next: "cocoon-net pools tree",
-    },
-  ];
-  return groups
-    .filter(({ rows }) => rows.length > 0)
-    .map(({ rows, what, ...rest }) => ({
-      ...rest,
-      what: `${what}: ${rows.length}`,
-      why: rows
-        .slice(0, MAX_NAMED)
-        .map(({ name, status, used }) => `${name} is ${status}, with ${used} addresses in use.`)
-        .join(" "),
-    }));
-}
-
-function usageOf({ node, status, blocks, record }: SeenNode): Usage {
+function usageOf({ node, status, blocks, record, isAlive }: SeenNode): Usage {
   const size = record?.size || blocks.reduce((sum, block) => sum + guestAddresses(block), 0);
   const used = record?.used ?? 0;
+  const percent = size === 0 ? 0 : (100 * used) / size;
+  const closed = status === "Ready" ? (record?.closed ?? "") : "";
+  const isFull = percent >= NEARLY_FULL_PERCENT && record?.growing !== true;
   return {
     name: node,
-    status,
+    status: closed === "" ? status : `Closed: ${closed}`,
     blocks: blocks.map(formatPrefix),
-    percent: size === 0 ? 0 : (100 * used) / size,
+    percent,
     used: `${used} of ${size}`,
     depth: 0,
+    severity: !HEALTHY.includes(status) || closed !== "" ? "problem" : isFull ? "warning" : undefined,
+    silentSince: isAlive === true ? undefined : Date.parse(record?.lastSeen ?? "") || undefined,
   };
 }
 

@@ -58,7 +58,7 @@ test("an operator sees nodes, their addresses and the tree of pools", async () =
   await signIn(
     (await readFile(join(node.paths.state, "serve", OPERATOR_TOKEN_FILE), "utf8")).trim(),
   );
-  await table("Pools").toMatch(/└ node-node.*site\s.*16384 of 65536\s+└ rack/s);
+  await table("Pools").toMatch(/site\s.*16384 of 65536\s+└ rack.*└ node-node/s);
   await table("Nodes").toMatch(/node\s+Ready\s+10\.94\.0\.0\/24/);
   await page.getByRole("link", { name: "node", exact: true }).click();
   await table("Holders").toContain(ip);
@@ -73,6 +73,7 @@ test("an operator sees nodes, their addresses and the tree of pools", async () =
   await expect.poll(() => server.stderr()).toContain("need a restart");
 
   await node.broker.stop();
-  await page.getByText("Nodes that are not ready: 1").waitFor();
+  await page.getByText("Node node is not ready").waitFor();
+  await page.getByText("cocoon-net node show node").waitFor();
   expect([...faults, ...(await audit(page, "cluster"))]).toEqual([]);
 });

@@ -41,6 +41,7 @@ test("the page answers the five questions", async () => {
   // Is the node well?
   await text("h1").toBe("All is well");
   await text("main").toContain("No address is in use");
+  await text(".legend").toContain("125 free");
   expect(await audit(page, "empty")).toEqual([]);
 
   // Where is db-0?
@@ -59,7 +60,7 @@ test("the page answers the five questions", async () => {
   await callPlugin(node, net.pods.path, { verb: "DEL", id: "job-1" });
   await net.pods.exec(["ip", "address", "del", `${job}/32`, "dev", "eth0"]);
   for (let step = 0; step < 4; step++) await page.getByRole("application").press("ArrowRight");
-  await text("#details").toContain(`shop/job-1 had ${job}`);
+  await text("#details").toMatch(/Past leases\s+shop\/job-1\s+(today|yesterday)\s/);
   await text("#details").toContain("cooling down");
   await page
     .getByLabel("Exact time")
@@ -80,7 +81,10 @@ test("the page answers the five questions", async () => {
   expect(await audit(page, "full")).toEqual([]);
 
   // Why has this VM no address?
-  await node.vms.send({ type: "discover", mac: client(200) });
+  for (let n = 200; n < 210; n++) await node.vms.send({ type: "discover", mac: client(n) });
+  await text(".health").toMatch(/^11 things.*8 more/s);
+  await text(".health").not.toContain(client(200));
+  await page.getByRole("searchbox").fill(client(200));
   await text(".health").toContain(client(200));
   await page.getByRole("searchbox").fill("<img");
   await text("#details h2").toBe(`shop/${MARKUP}`);

@@ -10,7 +10,7 @@ import {
   ipv4Number,
   ipv4Text,
 } from "#web/view.ts";
-import { KINDS, KIND_NAMES, kindOf } from "./words.ts";
+import { KINDS, countedName, kindOf } from "./words.ts";
 
 const MAX_SHAPES = 1_024;
 const PIXEL_COLUMNS = 256;
@@ -32,9 +32,9 @@ export function AddressMaps({
         <Block key={map.cidr} {...map} {...selection} />
       ))}
       <ul class="legend">
-        {KINDS.filter((kind) => kind in counts || kind === "free").map((kind) => (
+        {KINDS.filter((kind) => kind in counts).map((kind) => (
           <li key={kind}>
-            <i class={`cell ${kind}`} /> {KIND_NAMES[kind]} <b>{counts[kind]}</b>
+            <i class={`cell ${kind}`} /> <b>{counts[kind]}</b> {countedName(kind, counts[kind] ?? 0)}
           </li>
         ))}
       </ul>

@@ -2,6 +2,8 @@
 
 import type { ComponentChildren, VNode } from "preact";
 import type { Listing, Query, Usage } from "#web/view.ts";
+import { Facts } from "./facts.tsx";
+import { timeText } from "./words.ts";
 
 interface ClusterProps {
   readonly nodes: readonly Usage[];
@@ -14,21 +16,21 @@ interface ClusterProps {
 
 export function Cluster({ nodes, pools, query, select, children }: ClusterProps): VNode {
   const urgent = nodes.toSorted(
-    (a, b) => Number(a.status === "Ready") - Number(b.status === "Ready") || b.percent - a.percent,
+    (a, b) => Number(b.severity === "problem") - Number(a.severity === "problem") || b.percent - a.percent,
   );
+  const selected = nodes.findLast(({ name }) => name === query.node);
   return (
     <>
       {nodes.length > 0 && (
-        <section class="card">
-          <h2>
-            Pool use by node<small>striped: not Ready</small>
-          </h2>
+        <section class={selected ? "card map" : "card"}>
+          <h2>Nodes and their use</h2>
+          <p class="quiet">Each tile is a node, filled as far as its addresses are in use. A striped node is not ready.</p>
           <div class="tiles" aria-hidden="true">
-            {nodes.map(({ name, status, percent, used }, index) => (
+            {nodes.map(({ name, status, percent, used, severity }, index) => (
               <i
                 key={index}
                 title={`${name}: ${status}, ${used}`}
-                data-ready={status === "Ready"}
+                data-severity={severity}
                 data-selected={name === query.node}
                 style={{ "--used": `${percent}%` }}
                 onClick={() => select(name)}
@@ -37,7 +39,20 @@ export function Cluster({ nodes, pools, query, select, children }: ClusterProps)
           </div>
         </section>
       )}
-      {query.node !== "" && <button onClick={() => select("")}>Close {query.node}</button>}
+      {query.node !== "" && (
+        <section class="card details" aria-label="Node">
+          <h2>{query.node}</h2>
+          <Facts
+            facts={{
+              Status: selected?.status,
+              Blocks: selected?.blocks.join(" "),
+              "In use": selected?.used,
+              "Last write": timeText(selected?.silentSince),
+            }}
+          />
+          <button onClick={() => select("")}>Close {query.node}</button>
+        </section>
+      )}
       {children}
       <UsageTable
         title="Nodes"
@@ -88,7 +103,7 @@ function UsageTable({
                   )}
                 </th>
                 <td>{status}</td>
-                <td class="wide">{blocks.join(" ")}</td>
+                <td class="wide mono">{blocks.join(" ")}</td>
                 <td class="use">
                   <meter max={100} high={90} value={percent} aria-label={`Use of ${name}`} /> {used}
                 </td>

@@ -2,6 +2,7 @@
 
 import type { VNode } from "preact";
 import { type Addresses, type Holder, type Query, ipv4Number } from "#web/view.ts";
+import { Facts } from "./facts.tsx";
 import { KIND_NAMES, kindOf, timeText } from "./words.ts";
 
 interface HolderProps {
@@ -20,7 +21,7 @@ export function HolderTable({
       <h2>
         {query.at === undefined
           ? "Who has which address"
-          : `Who had which address on ${timeText(query.at)}`}
+          : `Who had which address, ${timeText(query.at)}`}
         <small>
           {rows.length} of {total} shown
         </small>
@@ -45,16 +46,16 @@ export function HolderTable({
             {rows.map((row) => (
               <tr key={row.ip}>
                 <th scope="row">
-                  {row.name} {row.hostname && <small>(calls itself {row.hostname})</small>}
+                  {row.name} <HostName {...row} />
                 </th>
                 <td>
-                  <a href="#details" onClick={() => select(row.ip)}>
+                  <a class="mono" href="#details" onClick={() => select(row.ip)}>
                     {row.ip}
                   </a>
                 </td>
                 <td>{KIND_NAMES[row.kind]}</td>
                 <td class="wide">{row.place}</td>
-                <td class="wide">{row.mac}</td>
+                <td class="wide mono">{row.mac}</td>
                 <td class="wide">{timeText(row.since)}</td>
               </tr>
             ))}
@@ -65,6 +66,11 @@ export function HolderTable({
   );
 }
 
+/** The guest chooses its host name, so the page marks it. */
+const HostName = ({ name, hostname }: Holder): VNode => (
+  <small>{hostname && (hostname === name ? "(host name)" : `(host name ${hostname})`)}</small>
+);
+
 export function Details({
   addresses,
   query,
@@ -72,14 +78,15 @@ export function Details({
 }: HolderProps & { readonly earlier: readonly Holder[] | undefined }): VNode {
   const { selected, rows, total, maps } = addresses;
   const holder = query.ip === "" && query.find !== "" && total === 1 ? rows[0] : selected;
-  const ip = holder?.ip ?? query.ip;
+  const typed = /^(\d+\.){3}\d+$/.exec(query.find.trim())?.[0] ?? "";
+  const ip = holder?.ip ?? (query.ip || typed);
   const cell = maps.map(({ first, cells }) => cells[ipv4Number(ip) - first]).find(Boolean);
   const facts = {
     Address: ip,
     State: KIND_NAMES[holder?.kind ?? kindOf(cell)],
     MAC: holder?.mac,
     On: holder?.place,
-    "Calls itself": holder?.hostname,
+    "Host name": holder?.hostname,
     Since: timeText(holder?.since),
     Until: timeText(holder?.ended),
   };
@@ -89,23 +96,13 @@ export function Details({
       {ip === "" ? (
         <p class="quiet">Select an address in the map or the table.</p>
       ) : (
-        <dl>
-          {Object.entries(facts).map(
-            ([term, text]) =>
-              text && (
-                <>
-                  <dt>{term}</dt>
-                  <dd>{text}</dd>
-                </>
-              ),
-          )}
-        </dl>
+<Facts facts={facts} />
       )}
       {earlier.length > 0 && <h3>Past leases</h3>}
       <ol>
         {earlier.map((past, index) => (
           <li key={index}>
-            {past.name} had {past.ip}
+            {past.name} {past.ip !== ip && `had ${past.ip}`}
             <p class="quiet">
               {timeText(past.since)} to {timeText(past.ended)}
             </p>

@@ -60,7 +60,7 @@ function Page(): VNode {
         {state === "locked" ? (
           <SignIn isWrong={token !== ""} onToken={setToken} />
         ) : (
-          <Health {...connection} />
+          <Health {...connection} find={query.find} />
         )}
         {view && <Content view={view} query={query} change={change} />}
       </main>

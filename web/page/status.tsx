@@ -2,10 +2,14 @@
 
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import type { PageProblem } from "#web/view.ts";
 import type { Connection } from "./use-view.ts";
 import { timeText } from "./words.ts";
 
-export function Health({ view, state, reason }: Connection): VNode {
+/** More problems than these would push the map off the screen. */
+const SHOWN = 3;
+
+export function Health({ view, state, reason, find }: Connection & { readonly find: string }): VNode {
   if (state === "lost")
     return (
       <section class="health problem" role="alert">
@@ -16,25 +20,53 @@ export function Health({ view, state, reason }: Connection): VNode {
       </section>
     );
   if (view === undefined) return <h1>Loading</h1>;
-  const { problems, summary } = view;
+  const { problems, summary, enlarge } = view;
   const worst = problems.find(({ severity }) => severity === "problem") ?? problems[0];
   const attention = problems.length === 1 ? "1 thing needs" : `${problems.length} things need`;
+  const word = find.trim().toLowerCase();
+  const isFound = ({ what, why }: PageProblem): number => Number(`${what} ${why}`.toLowerCase().includes(word));
+  const sorted = problems.toSorted((one, other) => isFound(other) - isFound(one));
   return (
     <section class={`health ${worst?.severity ?? "well"}`}>
       <h1 aria-live="polite">{worst ? `${attention} your attention` : "All is well"}</h1>
       <p class="quiet">{summary}</p>
-      <ol>
-        {problems.map(({ what, why, next }, index) => (
-          <li key={index}>
-            <h2>{what}</h2>
-            <p>{why}</p>
-            <code>{next}</code>
-          </li>
-        ))}
-      </ol>
+      {enlarge !== undefined && !problems.some(({ next }) => next === enlarge) && (
+        <p class="quiet">
+          To enlarge the pool: <Step text={enlarge} />
+        </p>
+      )}
+      <Problems problems={sorted.slice(0, SHOWN)} />
+      {sorted.length > SHOWN && (
+        <details>
+          <summary>{sorted.length - SHOWN} more</summary>
+          <Problems problems={sorted.slice(SHOWN)} />
+        </details>
+      )}
     </section>
   );
 }
+
+function Problems({ problems }: { readonly problems: readonly PageProblem[] }): VNode {
+  return (
+    <ol>
+      {problems.map(({ what, why, next }, index) => (
+        <li key={index}>
+          <h2>{what}</h2>
+          <p>
+            <span class="quiet">Why:</span> {why}
+          </p>
+          <p>
+            <span class="quiet">Next:</span> <Step text={next} />
+          </p>
+        </li>
+      ))}
+    </ol>
+  );
+}
+
+/** A step is a command or a sentence. */
+const Step = ({ text }: { readonly text: string }): VNode =>
+  /^(cocoon-net|systemctl|journalctl|modprobe|ip|nft) /.test(text) ? <code>{text}</code> : <>{text}</>;
 
 export function SignIn({
   isWrong,

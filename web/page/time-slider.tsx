@@ -18,8 +18,8 @@ export function TimeSlider({ now, at, onTime }: TimeProps): VNode {
   // A controlled field would lose a half-typed date at each poll.
   useLayoutEffect(() => {
     if (field.current && field.current !== document.activeElement)
-      field.current.value = at === undefined ? "" : localText(at);
-  }, [at]);
+      field.current.value = localText(at ?? now - (now % MINUTE));
+  }, [at, now]);
   return (
     <div class="controls">
       <label for="time">As it was</label>

@@ -18,7 +18,22 @@ export const KINDS: readonly Kind[] = Object.keys(CELLS).filter((key): key is Ki
 export const kindOf = (cell = ""): Kind =>
   KINDS.find((kind) => CELLS[kind] === cell.toLowerCase()) ?? "outside";
 
-const TIME = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "medium" });
+/** For the legend: `3 pods`. */
+export const countedName = (kind: Kind, count: number): string =>
+  count !== 1 && ["pod", "vm", "unknown"].includes(kind) ? `${KIND_NAMES[kind]}s` : KIND_NAMES[kind];
 
+const DATE = new Intl.DateTimeFormat(undefined, { day: "numeric", month: "short" });
+const FULL_DATE = new Intl.DateTimeFormat(undefined, { dateStyle: "medium" });
+const CLOCK = new Intl.DateTimeFormat(undefined, { timeStyle: "medium", hourCycle: "h23" });
+
+/** In the browser's time zone: `yesterday 03:00:00`. */
 export const timeText = (time: number | undefined): string =>
-  time === undefined ? "" : TIME.format(time);
+  time === undefined ? "" : `${dayText(new Date(time))}\u00a0${CLOCK.format(time)}`;
+
+function dayText(date: Date): string {
+  const day = new Date();
+  if (date.toDateString() === day.toDateString()) return "today";
+  day.setDate(day.getDate() - 1);
+  if (date.toDateString() === day.toDateString()) return "yesterday";
+  return (date.getFullYear() === day.getFullYear() ? DATE : FULL_DATE).format(date);
+}

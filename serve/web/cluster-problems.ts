@@ -1,0 +1,47 @@
+// The problems of a cluster's page, from its rows of nodes and pools.
+
+import type { PageProblem, Usage } from "#web/view.ts";
+
+export const NEARLY_FULL_PERCENT = 90;
+const MAX_NAMED = 3;
+
+export function problemsOf(nodes: readonly Usage[], pools: readonly Usage[]): readonly PageProblem[] {
+  const down = nodes.filter(({ severity }) => severity === "problem");
+  const groups = [
+    {
+      rows: down,
+      severity: "problem",
+      state: "not ready",
+      next: down.length === 1 ? `cocoon-net node show ${down[0]?.name}` : "cocoon-net nodes",
+    },
+    {
+      rows: nodes.filter(({ severity }) => severity === "warning"),
+      severity: "warning",
+      state: "nearly full",
+      next: "run cocoon-net status on the node; it prints the command that enlarges the pool",
+    },
+    {
+      rows: pools.filter(({ severity }) => severity === "warning"),
+      severity: "warning",
+      kind: "Pool",
+      state: "nearly full",
+      next: "cocoon-net pools tree",
+    },
+  ];
+  return groups
+    .filter(({ rows }) => rows.length > 0)
+    .map(({ rows, kind = "Node", state, severity, next }) => ({
+      severity,
+      what: rows.length === 1 ? `${kind} ${rows[0]?.name} is ${state}` : `${rows.length} ${kind.toLowerCase()}s are ${state}`,
+      why: describe(rows),
+      next,
+    }));
+}
+
+function describe(rows: readonly Usage[]): string {
+  const named = rows
+    .toSorted((one, other) => other.percent - one.percent)
+    .slice(0, MAX_NAMED)
+    .map(({ name, status, used }) => `${name}${status === "Ready" ? "" : ` (${status})`} uses ${used} addresses`);
+  return [...named, ...(rows.length > MAX_NAMED ? [`and ${rows.length - MAX_NAMED} more`] : [])].join("; ");
+}
