@@ -116,7 +116,7 @@ export async function openDhcp(
     settings: settings(),
     now: () => clock.now(),
     random: Math.random,
-    onEvent: (event) => telemetry.log.warn(event, `DHCP request dropped (${event.reason})`),
+    onEvent: (event) => telemetry.record(event),
   });
   for (const source of [mtu, served]) source.onChange(() => server.configure(settings()));
   const tap = opened.use(openReplyTap(bridge));

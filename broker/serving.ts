@@ -1,5 +1,6 @@
 // The last step of the start: the broker answers, says so, and runs its tasks until it is to end.
 
+import { statfs } from "node:fs/promises";
 import type { Pool } from "#core/address/range.ts";
 import type { BrokerError } from "#core/errors.ts";
 import type { RouteTable } from "#core/ports.ts";
@@ -23,8 +24,8 @@ import { identityOf } from "#broker/setup/node-pool.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import { observe } from "#broker/telemetry/metric-sources.ts";
 import { registerProblems } from "#broker/telemetry/problem-metrics.ts";
-import { listProblems } from "#broker/telemetry/problems.ts";
-import { watchRefusals } from "#broker/telemetry/refusals.ts";
+import { type ProblemSources, listProblems } from "#broker/telemetry/problems.ts";
+import { unacceptedOffers, watchRefusals } from "#broker/telemetry/refusals.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
 import type { VmServices } from "#broker/vms/vm-services.ts";
 import type { Lease } from "#core/ledger/lease.ts";
@@ -174,6 +175,7 @@ async function pageOf(
     history,
     portOf,
     problems,
+    enlarge: () => howToEnlarge(node.served.recorded, node.config.store !== undefined),
     onCommit,
   };
   return createPageTask(listener, { ...source, trouble, log: telemetry.log });
@@ -191,10 +193,17 @@ function problemsOf(node: ReadyNode): () => Promise<Problem[]> {
       enlarge: howToEnlarge(served.recorded, node.config.store !== undefined),
       isGrowing: provisioningOf(served.recorded)?.growing === true,
       cluster: node.cluster(),
-      refused: refused(),
+      refused: [...refused(), ...unacceptedOffers(node.services.ledger.offers.all(), node.portOf, clock.now())],
       history: history.problem(),
+      disk: await diskOf(node.config.stateDir),
       now: clock.now() + clock.ahead(),
     });
+}
+
+/** A disk that fails is reported by the ledger. */
+async function diskOf(folder: string): Promise<ProblemSources["disk"]> {
+  const found = await statfs(folder).catch(() => undefined);
+  return found?.blocks ? { folder, freeBytes: found.bavail * found.bsize } : undefined;
 }
 
 const gaugesOf = ({ since, clock, services, pool, dhcp, health, ...node }: ReadyNode) =>

@@ -2,7 +2,7 @@
 
 import type { NodeReader } from "#broker/offline/stored-node.ts";
 import type { Config } from "#config/load.ts";
-import { toBrokerError } from "#core/errors.ts";
+import { type BrokerError, toBrokerError } from "#core/errors.ts";
 import type { Context } from "./context.ts";
 import { errorForUser } from "./error-text.ts";
 import { EXIT_NOT_RUNNING } from "./exit-codes.ts";
@@ -12,9 +12,12 @@ export async function readNode<Answer>(
   context: Context,
   config: Config,
   question: (node: NodeReader) => Promise<Answer>,
+  earlierFailure?: BrokerError,
 ): Promise<Answer> {
   const { terminal } = context;
   try {
+    // A broker that hangs is not waited for twice.
+    if (earlierFailure !== undefined) throw earlierFailure;
     return await terminal.progress("asking the broker", () => question(context.client(config)));
   } catch (thrown) {
     const error = toBrokerError(thrown);

@@ -108,6 +108,14 @@ export type BusinessEvent =
       readonly reason: string;
       readonly name?: string;
     }
+  /** A DHCP message got no answer. `suppressed` counts the drops that were not reported since the last event. */
+  | {
+      readonly event: "dhcp.dropped";
+      readonly reason: string;
+      readonly mac?: Mac;
+      readonly detail?: string;
+      readonly suppressed: number;
+    }
   /** A bridge port asked for more addresses than one port may hold. */
   | {
       readonly event: "dhcp.limited";

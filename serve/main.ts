@@ -13,6 +13,7 @@ export interface Failure {
   readonly message: string;
   readonly details: string;
   readonly hint: string;
+  readonly cause: unknown;
 }
 
 /** Serves until SIGTERM or SIGINT; SIGHUP has it read tokens and certificates again. Answers with why it could not start or go on. */
@@ -36,6 +37,6 @@ export async function runServer(config: Config): Promise<Failure | undefined> {
     return undefined;
   } catch (thrown) {
     const { code, message, details, hint } = toBrokerError(thrown);
-    return { code, message, details, hint };
+    return { code, message, details, hint, cause: thrown };
   }
 }

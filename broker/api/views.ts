@@ -75,7 +75,7 @@ export function* leaseViews(
       yield leaseView(ledger, lease, ahead, portOf);
   for (const { ip } of ledger.offers.all()) {
     const offer = standingOffer(ledger, ip);
-    if (offer !== undefined) yield offerView(offer, pool, ahead);
+    if (offer !== undefined) yield offerView(offer, pool, ahead, portOf);
   }
 }
 
@@ -137,7 +137,7 @@ export function addressView(
   const shown =
     offer === undefined
       ? lease && leaseView(ledger, lease, ahead, portOf)
-      : offerView(offer, pool, ahead);
+      : offerView(offer, pool, ahead, portOf);
   return {
     ip,
     ...(excluded === undefined ? { pool: lease?.pool ?? pool.name } : { excluded }),
@@ -157,7 +157,7 @@ function exclusion(pool: Pool, ip: Ip): string | undefined {
   return "outside every pool";
 }
 
-function offerView(offer: Offer, pool: Pool, ahead: Millis): LeaseAnswer {
+function offerView(offer: Offer, pool: Pool, ahead: Millis, portOf?: PortOf): LeaseAnswer {
   const owner: Owner = { kind: "guest", mac: offer.mac };
   return {
     ip: offer.ip,
@@ -170,6 +170,7 @@ function offerView(offer: Offer, pool: Pool, ahead: Millis): LeaseAnswer {
     until: offer.until + ahead,
     provisional: false,
     mac: offer.mac,
+    port: portOf?.(offer.mac),
     routed: false,
   };
 }

@@ -13,6 +13,7 @@ export interface UseSample {
 export const FORECAST_WINDOW = 7 * DAY;
 const WINDOWS = [HOUR, 6 * HOUR, DAY, FORECAST_WINDOW];
 const SHORTEST = 10 * MINUTE;
+const HORIZON = 365 * DAY;
 const POINTS = 48;
 /** The least R². A single jump, such as one deployment, reaches 0.75 and is no trend. */
 const LEAST_FIT = 0.8;
@@ -39,6 +40,8 @@ export function forecast(samples: readonly UseSample[], now: UseSample): Forecas
       text: `no steady growth in the last ${roughly(Math.min(known, FORECAST_WINDOW))}`,
     };
   const remaining = Math.round(left / best.rate);
+  if (remaining > HORIZON)
+    return { trend: "steady", text: `not full within a year at the rate of the last ${roughly(best.span)}` };
   return {
     trend: "growing",
     fullAt: now.at + remaining,

@@ -1,12 +1,13 @@
 // Task: records ended leases, events and the pool's use, and answers questions about them.
 
-import type { HistoryAnswer, HistoryQuery } from "#api/history.ts";
+import type { HistoryAnswer, HistoryQuery, Holding } from "#api/history.ts";
 import type { Forecast } from "#api/problems.ts";
 import type { Ip } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
 import { BrokerError, asError } from "#core/errors.ts";
 import type { BusinessEvent } from "#core/events.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
+import type { Lease } from "#core/ledger/lease.ts";
 import type { Change } from "#core/ledger/record.ts";
 import { DAY, HOUR, MINUTE, type Millis, SECOND } from "#core/time.ts";
 import type { Config } from "#config/load.ts";
@@ -64,7 +65,11 @@ export function openHistory(options: HistoryOptions): History {
   const keeper = createKeeper({ name: "history", settle: WRITE_DELAY, look });
   /** The holders whose release has not been reported yet: a cooling address has no name. */
   const released = new Map<Ip, Client>();
+  /** The port of each VM's lease. A tap is usually gone long before the lease ends. */
+  const lastPorts = new Map<Ip, string | undefined>();
   let portOf: PortOf = () => undefined;
+  const holdingFor = (lease: Lease): Holding =>
+    holdingOf(lease, clock.ahead(), (mac) => portOf(mac) ?? lastPorts.get(lease.ip));
   let samples: UseSample[] | undefined;
   let loss = { at: -Infinity, reason: "" };
   let queries = 0;
@@ -78,7 +83,9 @@ export function openHistory(options: HistoryOptions): History {
 
   function sample(): UseSample {
     const { size, free, cooling, offered } = poolView(ledger, pool);
-    return { at: now(), used: Math.max(0, size - free - cooling - offered), size };
+    // Offers come and go, so they count only when they take the last addresses.
+    const left = free + cooling === 0 ? 0 : free + cooling + offered;
+    return { at: now(), used: Math.max(0, size - left), size };
   }
 
   async function look(): Promise<Millis> {
@@ -115,7 +122,8 @@ export function openHistory(options: HistoryOptions): History {
 
   options.onCommit((_changes, inverses) => {
     for (const lease of endedBy(inverses, ledger)) {
-      const holding = holdingOf(lease, clock.ahead(), portOf);
+      const holding = holdingFor(lease);
+      lastPorts.delete(lease.ip);
       const { name, mac, port } = holding;
       holding.ended = now();
       released.set(lease.ip, { name, mac, port });
@@ -129,6 +137,8 @@ export function openHistory(options: HistoryOptions): History {
   });
   telemetry.identifyBy(clientOf);
   telemetry.subscribe((recorded, event) => {
+    if (event.event === "lease.bound" && event.owner.kind === "guest" && recorded.port !== undefined)
+      lastPorts.set(event.ip, recorded.port);
     if (levelOf(event) === "debug") return;
     // A guest can invent MACs and names, but not a port. A pod gets a new port with each sandbox.
     const owner = "owner" in event ? event.owner : undefined;
@@ -144,13 +154,17 @@ export function openHistory(options: HistoryOptions): History {
     // Copied before the flush: a lease that ends meanwhile must be in one of the two.
     const leases = query.only === "events" ? [] : [...ledger.leases()];
     await writer.flush();
-    return readHistory(folder, query, presentHoldings(leases, clock.ahead(), portOf));
+    return readHistory(folder, query, presentHoldings(leases, holdingFor));
   }
 
   return {
     name: keeper.name,
     run: (signal) => keeper.run(signal),
-    usePorts: (lookUp) => void (portOf = lookUp),
+    usePorts(lookUp) {
+      portOf = lookUp;
+      for (const { ip, state, owner } of ledger.leases())
+        if (state === "leased" && owner.kind === "guest") lastPorts.set(ip, portOf(owner.mac));
+    },
     async query(query) {
       if (queries >= MAX_QUERIES)
         throw new BrokerError(

@@ -21,10 +21,9 @@ export const holdingOf = (lease: Lease, ahead: Millis, portOf: PortOf): Holding 
 
 export function* presentHoldings(
   leases: readonly Lease[],
-  ahead: Millis,
-  portOf: PortOf,
+  describe: (lease: Lease) => Holding,
 ): Iterable<Holding> {
-  for (const lease of leases) if (lease.state === "leased") yield holdingOf(lease, ahead, portOf);
+  for (const lease of leases) if (lease.state === "leased") yield describe(lease);
 }
 
 /** The leases that a commit ended. `inverses` are the changes that would undo it. */

@@ -1,17 +1,20 @@
 // Answers questions about leases and history from the state folder while the broker is down.
 
 import type { ApiClient } from "#api/client.ts";
+import type { HistoryQuery } from "#api/history.ts";
+import type { ReservationAnswer } from "#api/reservations.ts";
 import type { Ip } from "#core/address/address.ts";
 import { Ledger } from "#core/ledger/ledger.ts";
 import type { Config } from "#config/load.ts";
-import { addressView, leaseViews } from "#broker/api/views.ts";
-import { presentHoldings } from "#broker/history/holdings.ts";
+import { type PortOf, addressView, leaseViews } from "#broker/api/views.ts";
+import { holdingOf, presentHoldings } from "#broker/history/holdings.ts";
 import { readHistory } from "#broker/history/read-history.ts";
 import { poolOf, readServedPool } from "#broker/setup/node-pool.ts";
 import { readServedLedger } from "#broker/stores/ledger-reading.ts";
 
 export interface NodeReader extends Pick<ApiClient, "leases" | "history"> {
   address(ip: Ip): ReturnType<ApiClient["address"]>;
+  reservations(): Promise<readonly Pick<ReservationAnswer, "ip" | "mac" | "vm">[]>;
 }
 
 /** Takes no lock and writes nothing, so a broker can start meanwhile. Undefined when there is no ledger. */
@@ -28,11 +31,21 @@ export async function readStoredNode(
   return {
     leases: async () => [...leaseViews(ledger, pool, 0)],
     address: async (ip) => ({ ...addressView(ledger, pool, ip, 0), history: [] }),
-    history: (query) =>
-      readHistory(
-        config.historyPath,
-        query,
-        presentHoldings([...ledger.leases()], 0, () => undefined),
-      ),
+    reservations: async () =>
+      Array.from(ledger.reservations.all(), ({ ip, holder }) => ({ ip, [holder.kind]: holder.name })),
+    async history(query) {
+      const portOf = await recordedPorts(config.historyPath, query);
+      return readHistory(config.historyPath, query, presentHoldings([...ledger.leases()], (lease) => holdingOf(lease, 0, portOf)));
+    },
   };
+}
+
+/** The ledger has no ports. The events about the subject name the port on which each MAC got its lease. */
+async function recordedPorts(folder: string, { subject }: HistoryQuery): Promise<PortOf> {
+  if (subject === undefined) return () => undefined;
+  const { events } = await readHistory(folder, { subject, only: "events" }, []);
+  const ports = new Map<unknown, string>();
+  for (const { event, mac, port } of events)
+    if (event === "lease.bound" && typeof port === "string") ports.set(mac, port);
+  return (mac) => ports.get(mac);
 }

@@ -30,6 +30,7 @@ export const LEVELS: Readonly<Record<BusinessEvent["event"], LogLevel>> = {
   "pool.shrunk": "info",
   "attachment.refused": "warn",
   "dhcp.refused": "warn",
+  "dhcp.dropped": "warn",
   "dhcp.limited": "warn",
   "dhcp.flooded": "warn",
   "port.dropped": "warn",

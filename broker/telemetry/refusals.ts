@@ -1,19 +1,54 @@
-// Clients that were refused recently and have not got an address since.
+// Clients that asked for an address recently and have not got one since.
 
 import type { Problem } from "#api/problems.ts";
+import type { Mac } from "#core/address/address.ts";
 import type { BusinessEvent } from "#core/events.ts";
+import type { Offer } from "#core/ledger/offers.ts";
 import { NODE_POOL } from "#core/space/pool.ts";
-import { MINUTE, type Millis } from "#core/time.ts";
+import { MINUTE, type Millis, SECOND } from "#core/time.ts";
 import type { Client, Telemetry } from "./telemetry.ts";
 
 /** DHCP clients and runtimes retry well within this time. */
 const REMEMBERED = 10 * MINUTE;
 const MAX_CLIENTS = 256;
+/** A DHCP client requests an offered address well within this time. */
+const OFFER_PATIENCE = 5 * SECOND;
 
-function causeOf(event: BusinessEvent): Pick<Problem, "why" | "next"> | undefined {
+type Cause = Pick<Problem, "why" | "next">;
+
+const FIX_CLIENT = "check the VM's DHCP client";
+/** Reasons that are missing here have an event or a problem of their own. */
+const DROP_CAUSES: Readonly<Record<string, Cause>> = {
+  closed: { why: "the node accepts no new pods or VMs", next: "cocoon-net nodes" },
+  unbound: { why: "its lease could not be granted", next: "journalctl -u cocoon-net -p warning" },
+  relay: {
+    why: "its request came through a DHCP relay",
+    next: "connect the VM to the bridge, or set dhcp.allowRelay",
+  },
+  "foreign-subnet": {
+    why: "its relay asks for a subnet that this node does not serve",
+    next: "correct the relay's link selection",
+  },
+  "other-server": {
+    why: "it chose another DHCP server",
+    next: "stop the other server; cocoon-net doctor names it",
+  },
+  "server-id": { why: "its DISCOVER names a server, which RFC 2131 forbids", next: FIX_CLIENT },
+  "not-authoritative": { why: "it asks for an address that it does not hold", next: FIX_CLIENT },
+  "reply-too-long": {
+    why: "the reply is longer than the client accepts",
+    next: "shorten the node's DHCP options",
+  },
+};
+
+function causeOf(event: BusinessEvent): Cause | undefined {
+  if (event.event === "dhcp.dropped") {
+    const cause = DROP_CAUSES[event.reason];
+    return cause && { ...cause, why: [cause.why, event.detail ?? []].flat().join(": ") };
+  }
   if (event.event === "pool.exhausted")
     return {
-      why: `pool ${event.pool} had no address for it`,
+      why: event.pool === NODE_POOL ? "the node's pool was full" : `the pool ${event.pool} was full`,
       next:
         event.pool === NODE_POOL
           ? "enlarge the pool or free an address; the client retries by itself"
@@ -37,6 +72,34 @@ function inWords({ name, mac, port }: Client): string {
   return `VM ${name === undefined ? mac : `${name} (${mac})`}${port === undefined ? "" : ` on port ${port}`}`;
 }
 
+const problemOf = (code: string, client: Client, cause: Cause): Problem => ({
+  code,
+  severity: "warning",
+  what: `${inWords(client)} got no address`,
+  ...cause,
+  ...client,
+});
+
+/** VMs that were offered an address and do not request it, one for each port. */
+export function unacceptedOffers(
+  offers: Iterable<Offer>,
+  portOf: (mac: Mac) => string | undefined,
+  now: Millis,
+): readonly Problem[] {
+  const found = new Map<string, Problem>();
+  for (const { ip, mac, since, until } of offers) {
+    if (now - since < OFFER_PATIENCE || until <= now) continue;
+    const port = portOf(mac);
+    const cause = {
+      why: `it was offered ${ip} and has not requested it`,
+      next: `${FIX_CLIENT} and its firewall; cocoon-net doctor checks the host's`,
+    };
+    found.set(port ?? mac, problemOf("offer-unaccepted", { mac, port }, cause));
+    if (found.size === MAX_CLIENTS) break;
+  }
+  return [...found.values()];
+}
+
 /** A port has one entry, however many MACs its guest invents. */
 export function watchRefusals(
   telemetry: Pick<Telemetry, "subscribe">,
@@ -55,18 +118,8 @@ export function watchRefusals(
     const cause = causeOf(event);
     if (cause === undefined) return;
     const key = port ?? mac ?? name ?? "";
-    const client = { name, mac, port };
     refused.delete(key);
-    refused.set(key, {
-      at,
-      problem: {
-        code: "client-refused",
-        severity: "warning",
-        what: `${inWords(client)} got no address`,
-        ...cause,
-        ...client,
-      },
-    });
+    refused.set(key, { at, problem: problemOf("client-refused", { name, mac, port }, cause) });
     if (refused.size > MAX_CLIENTS) refused.delete(refused.keys().next().value ?? "");
   });
   return () => {

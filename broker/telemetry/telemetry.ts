@@ -162,6 +162,8 @@ function messageOf(event: BusinessEvent): string {
       return `a call for container ${event.containerId} came after its release (${event.reason})`;
     case "dhcp.refused":
       return `request of ${event.mac} refused (${event.reason})`;
+    case "dhcp.dropped":
+      return `DHCP request dropped (${event.reason})`;
     case "dhcp.limited":
       return `${event.mac} gets no address: port ${event.port} has as many as it may (${event.limit}; those that cool or are in quarantine count)`;
     case "dhcp.flooded":

@@ -16,6 +16,8 @@ import { problemsText } from "#cli/problem-text.ts";
 import { readNode } from "#cli/read-node.ts";
 import { addSettings } from "#cli/setting-options.ts";
 import { rfc3339 } from "#cli/time-text.ts";
+import { explainAbsence } from "#cli/why/absence.ts";
+import { oneLine } from "#cli/text-table.ts";
 import { addressText, eventsText, holdingsText, summaryText } from "#cli/why/why-text.ts";
 
 /** Holders, and events, in a table and in the other formats. */
@@ -24,7 +26,11 @@ const [SHOWN, SHOWN_WIDE] = [10, 1_000];
 const BLOCKING = ["not-serving", "pool-full", "node-closed", "lost-dhcp-requests", "dhcp-socket"];
 
 type Question = HistoryQuery & { readonly subject: string };
-type Explanation = HistoryAnswer & { readonly address?: AddressAnswer };
+interface Explanation extends HistoryAnswer {
+  readonly address?: AddressAnswer;
+  /** What else the node has on a subject that holds no address. */
+  readonly notes?: readonly string[];
+}
 
 export function whyCommand(context: Context): Command {
   const command = new Command("why")
@@ -44,8 +50,9 @@ export function whyCommand(context: Context): Command {
       const at = flags.at === undefined ? undefined : parseTime(flags.at, context.now());
       const problems =
         flags.cluster === true || at !== undefined ? [] : await problemsNow(context, config);
+      const down = problems instanceof BrokerError ? problems : undefined;
       const asksStore =
-        problems === undefined && config.store !== undefined && parseIp(subject) !== undefined;
+        down !== undefined && config.store !== undefined && parseIp(subject) !== undefined;
       if (flags.cluster === true || asksStore) {
         const { explainInCluster } = (await import("#cli/cluster/work.ts")).clusterWork;
         try {
@@ -61,8 +68,8 @@ export function whyCommand(context: Context): Command {
         at,
         limit: isWide(command) || isForPrograms(command) ? SHOWN_WIDE : SHOWN,
       };
-      const found = await readNode(context, config, (node) => explain(node, question));
-      await show(context, command, question, found, problems ?? []);
+      const found = await readNode(context, config, (node) => explain(node, question, config.bridge), down);
+      await show(context, command, question, found, problems instanceof BrokerError ? [] : problems);
     },
   );
 }
@@ -78,25 +85,30 @@ function subjectOf(text: string): string {
   );
 }
 
-/** Undefined while the broker is down. */
+/** The problems, or the reason why the broker does not answer. */
 async function problemsNow(
   context: Context,
   config: Config,
-): Promise<readonly Problem[] | undefined> {
+): Promise<readonly Problem[] | BrokerError> {
   try {
     return (
       (await context.terminal.progress("asking the broker", () => context.client(config).status()))
         .problems ?? []
     );
   } catch (thrown) {
-    if (toBrokerError(thrown).code === "not-ready") return undefined;
+    if (thrown instanceof BrokerError && thrown.code === "not-ready") return thrown;
     throw thrown;
   }
 }
 
-async function explain(node: NodeReader, question: Question): Promise<Explanation> {
+async function explain(node: NodeReader, question: Question, bridge: string): Promise<Explanation> {
   const ip = parseIp(question.subject);
-  if (ip === undefined || question.at !== undefined) return node.history(question);
+  if (question.at !== undefined) return node.history(question);
+  if (ip === undefined) {
+    const found = await node.history(question);
+    if (found.holdings.some(({ ended }) => ended === undefined)) return found;
+    return { ...found, notes: await explainAbsence(node, question.subject, bridge) };
+  }
   const address = await node.address(ip);
   const past = await node.history(question).catch((thrown: unknown): HistoryAnswer => {
     // A broker of an earlier release has no such route.
@@ -115,7 +127,7 @@ async function show(
   found: Explanation,
   all: readonly Problem[],
 ): Promise<void> {
-  const { address, holdings, events, truncated, begins } = found;
+  const { address, holdings, events, truncated, begins, notes = [] } = found;
   const present = holdings.filter(({ ended }) => ended === undefined);
   // A problem may name only the MAC or the port of a VM that was asked for by its name.
   const aliases = [
@@ -139,8 +151,8 @@ async function show(
       "unknown-lease",
       `this node has no lease or refused request of ${subject}`,
       {
-        details: blocking.map(({ what, why }) => `${what}: ${why}`).join("\n  "),
-        hint: "for a VM, try its MAC or port, and check that its DHCP client runs; cocoon-net doctor finds firewalls that drop requests. To search other nodes: cocoon-net leases --cluster <name>",
+        details: [...notes, ...blocking.map(({ what, why }) => `${what}: ${why}`)].map(oneLine).join("\n  "),
+        hint: "for a VM, try its MAC or port, check its DHCP client, and run cocoon-net doctor. To search other nodes: cocoon-net leases --cluster <name>",
       },
     );
   const problems = [...new Set([...own, ...blocking])];
@@ -150,6 +162,7 @@ async function show(
     ...address,
     lease: address?.lease && forPrograms(address.lease),
     problems,
+    notes,
     holdings: holdings.map((one) => ({
       ...one,
       since: rfc3339(one.since),
@@ -162,9 +175,10 @@ async function show(
   await showAnswer(context, command, data, (wide) =>
     [
       address === undefined ? summaryText(subject, found, at) : addressText(address, context.now()),
+      notes.map((note) => `${oneLine(note)}\n`).join(""),
       problemsText(problems, context.terminal, wide),
       holdingsText(holdings),
-      at === undefined || wide ? eventsText(events, context.now()) : "",
+      at === undefined || wide ? eventsText(events, context.now(), context.terminal.screen !== undefined && !wide) : "",
       truncated && at === undefined && !wide ? "Older entries: --output wide\n" : "",
       address?.excluded === undefined
         ? ""

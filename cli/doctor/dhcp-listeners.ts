@@ -10,6 +10,8 @@ export interface DhcpListener {
   readonly process: number | undefined;
   /** The link that it is bound to; `undefined`: it hears every link. */
   readonly device: string | undefined;
+  /** The process is a broker of this product; `ss` shows only the name of a thread of Node. */
+  readonly isBroker?: boolean;
 }
 
 const SERVER_PORT = 67;
@@ -21,7 +23,7 @@ export async function dhcpListeners(): Promise<readonly DhcpListener[]> {
   if (count === 0) return [];
   const words = ["-H", "-4", "-u", "-l", "-n", "-p", "sport", "=", `:${SERVER_PORT}`];
   return promisify(execFile)("ss", words, { timeout: DEADLINE_MS }).then(
-    ({ stdout }) => listenersIn(stdout),
+    ({ stdout }) => listenersIn(stdout).map((one) => ({ ...one, isBroker: isBroker(one) })),
     // Without iproute2 only their number is known.
     () =>
       Array.from({ length: count }, () => ({
@@ -30,6 +32,15 @@ export async function dhcpListeners(): Promise<readonly DhcpListener[]> {
         device: undefined,
       })),
   );
+}
+
+function isBroker({ process }: DhcpListener): boolean {
+  try {
+    return readFileSync(`/proc/${process}/cmdline`, "utf8").includes("/cocoon-net.mjs\0daemon\0");
+  } catch {
+    // The process is unknown, or has just ended.
+    return false;
+  }
 }
 
 /** Reads what `ss -H -u -l -n -p` prints, one socket a line. */

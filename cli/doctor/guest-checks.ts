@@ -13,9 +13,9 @@ export function checkNft(
   const check = "guest ports";
   if (nft) return ok(check, "nft is installed");
   const missing = "nft is not installed";
-  const flood = "one port of the bridge can keep the others from being served by DHCP";
+  const flood = "one bridge port can block DHCP for all others";
   const risk =
-    guestMacCheck === false ? flood : `${flood}, and guests can send with another's MAC or address`;
+    guestMacCheck === false ? flood : `${flood}, and guests can send with another guest's MAC or address`;
   return warning(check, `${missing}: ${risk}`, "apt-get install nftables");
 }
 
@@ -51,8 +51,8 @@ export function checkOtherServers({ rogueServers }: MachineFacts): Finding {
   const told = rogueServers.map(({ server, mac, port }) => `${server} (${mac}, port ${port})`);
   return warning(
     check,
-    `on the bridge there answers ${told.join(", ")}`,
-    "end it, or take its port off the bridge: guests may get addresses from it that are not routed",
+    `another server answers on the bridge: ${told.join(", ")}`,
+    "stop it, or take its port off the bridge; its addresses are not routed",
     symptoms.wrongSubnet,
   );
 }
@@ -74,7 +74,14 @@ export function checkDhcpPort(
       // A listener whose process is unknown is taken for the broker while that runs.
       !(runs && (process === undefined || process === brokerProcess)),
   );
-  if (others.length === 0) return ok(check, "no other DHCP server in the way");
+  if (others.length === 0) return ok(check, "no other DHCP server listens on it");
+  const own = runs ? undefined : others.find(({ isBroker }) => isBroker === true);
+  if (own !== undefined)
+    return problem(
+      check,
+      `cocoon-net runs (process ${own.process}), but does not answer on its socket`,
+      "systemctl restart cocoon-net; if it was started with another --socket, pass that one",
+    );
   const cause = `${others.map(listenerInWords).join(", ")} listens on UDP port 67`;
   const remedy =
     "stop it, or bind it to its own interfaces (dnsmasq: interface= with bind-interfaces); `ss -lunp sport = :67` lists it";

@@ -70,7 +70,7 @@ export function summaryText(
   const lines = holdings
     .filter(({ ended }) => at !== undefined || ended === undefined)
     .map((one) => {
-      const where = [one.mac, one.port && `port ${one.port}`].filter(Boolean).join(", ");
+      const where = [one.name && one.mac, one.port && `port ${one.port}`].filter(Boolean).join(", ");
       return `${holderOf(one)} ${at === undefined ? "has" : "had"} ${one.ip}${when}${where && ` (${where})`}`;
     });
   if (lines.length > 0) return lines.map((line) => `${oneLine(line)}\n`).join("");
@@ -94,5 +94,9 @@ export const holdingsText = (holdings: readonly Holding[]): string =>
         ]),
       );
 
-export const eventsText = (events: readonly RecordedEvent[], now: Millis): string =>
-  events.map((event) => `${relative(event.at, now)}: ${describeEvent(event)}\n`).join("");
+/** The short form leaves the owner out where a name or MAC identifies it. */
+export function eventsText(events: readonly RecordedEvent[], now: Millis, short: boolean): string {
+  const shown = (event: RecordedEvent): RecordedEvent =>
+    short && (event["name"] ?? event["mac"]) !== undefined ? { ...event, ownerText: undefined } : event;
+  return events.map((event) => `${relative(event.at, now)}: ${describeEvent(shown(event))}\n`).join("");
+}

@@ -4,8 +4,9 @@ import { expect, test } from "vitest";
 import { forecast } from "#broker/history/forecast.ts";
 import { Health } from "#broker/telemetry/health.ts";
 import { listProblems } from "#broker/telemetry/problems.ts";
-import { watchRefusals } from "#broker/telemetry/refusals.ts";
+import { unacceptedOffers, watchRefusals } from "#broker/telemetry/refusals.ts";
 import { createTelemetry } from "#broker/telemetry/telemetry.ts";
+import { ip } from "#core/address/address.ts";
 import { DAY, HOUR, MINUTE } from "#core/time.ts";
 import { client } from "#test/kit/client-packet.ts";
 
@@ -32,6 +33,7 @@ test.each<[string, number, (hour: number) => number, RegExp]>([
     (hour) => 100 + 20 * Math.sin((hour * Math.PI) / 12),
     /no steady growth/,
   ],
+  ["three addresses in a week", 168, (hour) => 10 + hour / 50, /not full within a year/],
   ["falling use", 48, (hour) => 200 - hour, /no steady growth/],
   ["constant use", 48, () => 200, /no steady growth/],
   ["a new node", 0.1, (hour) => hour * 100, /no forecast yet/],
@@ -42,6 +44,7 @@ test.each<[string, number, (hour: number) => number, RegExp]>([
 test.each([
   [{ free: 10 }, []],
   [{ free: 9 }, ["pool-filling"]],
+  [{ free: 50, freeMib: 0 }, ["disk-full"]],
   [{ free: 0, cooling: 50 }, []],
   [{ free: 0 }, ["pool-full"]],
   [{ free: 40, fullAt: HOUR }, ["pool-filling"]],
@@ -49,11 +52,12 @@ test.each([
   [{ free: 0, isGrowing: true }, []],
   [{ free: 0, isGrowing: true, stuck: true }, ["pool-full", "growth"]],
 ])("a pool of 100 with %o has %o", (given, codes) => {
-  const { fullAt, isGrowing, stuck, ...counts } = {
+  const { fullAt, isGrowing, stuck, freeMib, ...counts } = {
     cooling: 0,
     fullAt: undefined,
     isGrowing: false,
     stuck: false,
+    freeMib: 100,
     ...given,
   };
   const health = new Health();
@@ -77,6 +81,7 @@ test.each([
     cluster: undefined,
     refused: [],
     history: undefined,
+    disk: { folder: "/state", freeBytes: freeMib * 2 ** 20 },
     changed: [],
     now: 0,
   });
@@ -93,4 +98,11 @@ test("a port that invents MACs is one refused client, and refusals expire", () =
   expect(refused()).toMatchObject([{ port: "tap9" }, { what: "Pod shop/db-0 got no address" }]);
   now += 11 * MINUTE;
   expect(refused()).toEqual([]);
+});
+
+test("an offer that is not requested becomes a problem after five seconds, once for each port", () => {
+  const offers = [1, 2].map((number) => ({ ip: ip(`10.0.0.${number}`), pool: "node", mac: client(number), since: 0, until: MINUTE }));
+  const listedAt = (now: number) => unacceptedOffers(offers, () => "tap1", now);
+  expect([listedAt(4_000), listedAt(MINUTE)]).toEqual([[], []]);
+  expect(listedAt(5_000)).toMatchObject([{ code: "offer-unaccepted", port: "tap1" }]);
 });
