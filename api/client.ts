@@ -228,14 +228,14 @@ const silent = (socketPath: string, patience: number) =>
 function unreachable(socketPath: string, cause: Error): BrokerError {
   const code = "code" in cause ? cause.code : undefined;
   if (code === "EACCES" || code === "EPERM")
-    return new BrokerError("permission-denied", `the socket ${socketPath} may not be opened`, {
+    return new BrokerError("permission-denied", `no permission to open the socket ${socketPath}`, {
       hint: "run as root",
       cause,
     });
   if (code === "ENOENT" || code === "ECONNREFUSED") {
     return new BrokerError(
       "not-ready",
-      `the broker is not running: ${code === "ENOENT" ? `there is no ${socketPath}` : `nobody listens on ${socketPath}`}`,
+      `the broker is not running: ${code === "ENOENT" ? `there is no ${socketPath}` : `no process listens on ${socketPath}`}`,
       {
         hint: "start it with `systemctl enable --now cocoon-net` or `cocoon-net daemon`, or name another socket with --socket",
         cause,

@@ -35,7 +35,7 @@ export function createEventStreams(source: EventSource): EventStreams {
           "overloaded",
           `the limit of ${MAX_EVENT_READERS} event readers is reached`,
           {
-            hint: "end one of them and try again",
+            hint: "stop another reader and try again",
           },
         );
       }

@@ -89,6 +89,8 @@ export function understood<Schema extends z.ZodMiniType>(
   throw new BrokerError(
     "unsupported-version",
     `the server's answer is invalid: ${path.join(".")} ${message}`,
-    { hint: "compare the versions of command and server; see that --server names cocoon-net's" },
+    {
+      hint: "compare the versions of command and server, and check that --server names a cocoon-net server",
+    },
   );
 }

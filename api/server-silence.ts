@@ -16,7 +16,7 @@ export function unanswered(server: string, thrown: unknown): BrokerError {
       cause,
     });
   if (NOT_ALLOWED.test(code))
-    return new BrokerError("permission-denied", `the socket ${server} may not be opened`, {
+    return new BrokerError("permission-denied", `no permission to open the socket ${server}`, {
       hint: "run as root, or name the server's address and your token with --server and --token-file",
       cause,
     });

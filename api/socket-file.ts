@@ -20,7 +20,7 @@ export interface SocketOwner {
 const broker: SocketOwner = {
   name: "a broker",
   flag: "--socket",
-  hint: "look at it with `cocoon-net status`, stop it, or give this one another --socket and --state-dir",
+  hint: "check it with `cocoon-net status` and stop it, or pass another --socket and --state-dir",
 };
 
 /**

@@ -81,7 +81,7 @@ export function createApiHandlers(options: ApiHandlersOptions): ApiHandlers {
       const lease = await leasing.submit("LABEL", (ledger) => decideLabel(ledger, { ip, vmID }));
       if (lease === undefined)
         throw new BrokerError("unknown-lease", `no guest holds ${ip}: nothing was changed`, {
-          hint: `cocoon-net why ${ip} tells its state`,
+          hint: `cocoon-net why ${ip} shows its state`,
         });
       const answer = { ip, owner: describeOwner(lease.owner), vmID };
       await options.effects.reply(["LABEL"], () => send(answer));
@@ -122,8 +122,8 @@ async function forget(
 ): Promise<ForgetAnswer> {
   const lease = leasing.ledger.lease(ip);
   if (lease === undefined) {
-    throw new BrokerError("unknown-lease", `nobody holds ${ip}: nothing was released`, {
-      hint: `cocoon-net why ${ip} tells its state`,
+    throw new BrokerError("unknown-lease", `${ip} has no lease: nothing was released`, {
+      hint: `cocoon-net why ${ip} shows its state`,
     });
   }
   const owner = describeOwner(lease.owner);
@@ -132,7 +132,7 @@ async function forget(
   if (usage !== undefined)
     throw new BrokerError("address-unavailable", `${ip} was not released: ${usage}`, {
       details: `it is recorded for ${owner}`,
-      hint: `end its holder first; or take it away with \`cocoon-net leases --forget ${ip} --force\`: then nobody gets it for an hour`,
+      hint: `stop its holder first, or release it with \`cocoon-net leases --forget ${ip} --force\`, which quarantines it for an hour`,
     });
   const request = { ip, sequence: sequence ?? lease.sequence, reason: "forgotten" } as const;
   const decide = force ? decideSetAside : decideForget;

@@ -78,7 +78,7 @@ export function createServices(options: ServicesOptions): Services {
     const what = troubleText(about);
     if (error === undefined) {
       health.clear(what);
-      telemetry.log.info({ what }, `${what}: is well again`);
+      telemetry.log.info({ what }, `${what}: recovered`);
       return;
     }
     if (about.kind === "commit") {

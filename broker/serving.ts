@@ -193,7 +193,10 @@ function problemsOf(node: ReadyNode): () => Promise<Problem[]> {
       enlarge: howToEnlarge(served.recorded, node.config.store !== undefined),
       isGrowing: provisioningOf(served.recorded)?.growing === true,
       cluster: node.cluster(),
-      refused: [...refused(), ...unacceptedOffers(node.services.ledger.offers.all(), node.portOf, clock.now())],
+      refused: [
+        ...refused(),
+        ...unacceptedOffers(node.services.ledger.offers.all(), node.portOf, clock.now()),
+      ],
       history: history.problem(),
       disk: await diskOf(node.config.stateDir),
       now: clock.now() + clock.ahead(),

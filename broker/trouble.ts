@@ -59,9 +59,9 @@ export function troubleText(trouble: Trouble): string {
   if (isNamed(trouble)) return names[trouble.kind];
   switch (trouble.kind) {
     case "event":
-      return `telling ${trouble.event}`;
+      return `reporting ${trouble.event}`;
     case "fsck-repair":
-      return `mending ${trouble.step}`;
+      return `repairing ${trouble.step}`;
     case "namespace":
       return `namespace of ${trouble.ip}`;
     case "route":

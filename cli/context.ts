@@ -55,7 +55,7 @@ export function processContext(): Context {
         return impatient(central);
       }
       throw new BrokerError("invalid-config", "no central store is named", {
-        hint: "give --store etcd://host:2379, or write the key store into the config file",
+        hint: "pass --store etcd://host:2379, or set store in the config file",
       });
     },
     interrupted: interruption(),

@@ -29,7 +29,7 @@ export async function leaveInCluster(context: Context, config: Config): Promise<
       context.terminal.err("nothing was created; the subnet was returned to the cluster\n");
   } catch (thrown) {
     context.terminal.err(
-      `warning: the subnet stays this node's in the cluster: ${inWords(thrown)}\nfree it by ${forgetting(config.nodeName)}\n`,
+      `warning: the subnet is still assigned to this node in the cluster: ${inWords(thrown)}\nto free it, run ${forgetting(config.nodeName)}\n`,
     );
   }
 }
@@ -43,7 +43,7 @@ export async function freeInCluster(
   const { freeFurther } = (await import("#cli/cluster/work.ts")).clusterWork;
   await freeFurther(config, pool, () => context.store(config)).catch((thrown: unknown) =>
     context.terminal.err(
-      `warning: ${pool.blocks.flatMap(({ subnet, ips }) => ips ?? subnet).join(" ")} stays this node's in the cluster: ${inWords(thrown)}\nfree it by ${forgetting(pool.nodeName)}\n`,
+      `warning: ${pool.blocks.flatMap(({ subnet, ips }) => ips ?? subnet).join(" ")} is still assigned to this node in the cluster: ${inWords(thrown)}\nto free it, run ${forgetting(pool.nodeName)}\n`,
     ),
   );
 }

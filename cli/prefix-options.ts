@@ -22,7 +22,7 @@ export const prefixesOption = (flag: string, meaning: string): Option =>
 function prefixOf(flag: string, text: string): Prefix {
   const prefix = parsePrefix(text);
   if (prefix !== undefined && !hasHostBits(text)) return prefix;
-  throw new BrokerError("invalid-request", `--${flag} ${JSON.stringify(text)} is no range`, {
+  throw new BrokerError("invalid-request", `--${flag} ${JSON.stringify(text)} is not a range`, {
     hint: "write it in CIDR notation without host bits, for example 172.20.0.0/16",
   });
 }

@@ -41,7 +41,7 @@ import type { Context } from "./context.ts";
 
 /** NEW COMMAND: one file in commands/ and one line here, under the heading that help shows it with. */
 const commands: Readonly<Record<string, readonly ((context: Context) => Command)[]>> = {
-  "Set a node up:": [initCommand, adoptCommand, takeoverCommand, installCommand, conflistCommand],
+  "Set up a node:": [initCommand, adoptCommand, takeoverCommand, installCommand, conflistCommand],
   "Run and watch:": [
     daemonCommand,
     poolCommand,
@@ -51,7 +51,7 @@ const commands: Readonly<Record<string, readonly ((context: Context) => Command)
     whyCommand,
     eventsCommand,
   ],
-  "See and manage all nodes:": [
+  "Manage a cluster:": [
     clusterCommand,
     nodesCommand,
     nodeCommand,
@@ -59,7 +59,7 @@ const commands: Readonly<Record<string, readonly ((context: Context) => Command)
     reclaimCommand,
     storeCommand,
   ],
-  "Share out pools of addresses:": [
+  "Pools and claims:": [
     serveCommand,
     kubeconfigCommand,
     poolsCommand,
@@ -72,8 +72,8 @@ const commands: Readonly<Record<string, readonly ((context: Context) => Command)
     describeCommand,
     deleteCommand,
   ],
-  "Find and mend trouble:": [doctorCommand, fsckCommand, backupCommand, restoreCommand],
-  "Also:": [
+  "Check, repair and back up:": [doctorCommand, fsckCommand, backupCommand, restoreCommand],
+  "Other commands:": [
     teardownCommand,
     uninstallCommand,
     configCommand,
@@ -85,14 +85,12 @@ const commands: Readonly<Record<string, readonly ((context: Context) => Command)
 
 export function buildProgram(context: Context): Command {
   const program = new Command("cocoon-net")
-    .description(
-      "One broker per node: addresses for containers and virtual machines from one pool.",
-    )
+    .description("Gives the containers and VMs of a node their IP addresses, from one pool.")
     .version(API_VERSION, "-V, --version", "print the version")
     .helpCommand(false)
     .addHelpText(
       "after",
-      "\nExamples:\n  cocoon-net adopt --platform local --subnet 10.88.100.0/24 --manage-iptables\n  cocoon-net daemon\n  cocoon-net status\n\nExit codes: 0 done, 1 failed, 2 wrong usage or settings, 3 broker not running, 4 not found,\n5 refused, 6 not permitted, 7 doctor, fsck or store check found problems,\n8 init got fewer addresses than asked for, 9 no pool to use (docs/cli.md)",
+      "\nExamples:\n  cocoon-net adopt --platform local --subnet 10.88.100.0/24 --manage-iptables\n  cocoon-net daemon\n  cocoon-net status\n\nExit codes: 0 done, 1 failed, 2 wrong usage or settings, 3 broker not running,\n4 not found, 5 refused, 6 not permitted, 7 a check found problems,\n8 fewer addresses than requested, 9 no usable pool (docs/cli.md)",
     );
   for (const [heading, makers] of Object.entries(commands)) {
     program.commandsGroup(heading);

@@ -30,7 +30,7 @@ export function admissionError(
     case "given-up":
       return new BrokerError(
         "node-given-up",
-        `the cluster has given node ${node} up and is taking its subnet back`,
+        `the cluster is reclaiming the subnet of node ${node}`,
         {
           hint: "wait: reclaim is cancelled if nothing was detached yet. Otherwise set the node up again (docs/node-failure.md)",
         },

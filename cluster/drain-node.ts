@@ -44,7 +44,7 @@ export async function setDrain(
     );
     if (outcome.made) return;
   }
-  throw new BrokerError("overloaded", `${keys.shown(key)} changes all the time`, {
+  throw new BrokerError("overloaded", `${keys.shown(key)} keeps changing`, {
     hint: "run the same command again",
   });
 }

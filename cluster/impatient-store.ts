@@ -50,7 +50,7 @@ async function absence(servers: readonly string[], signal: AbortSignal): Promise
     if (signal.aborted || !(thrown instanceof AggregateError)) return silence;
     throw new BrokerError(
       "store-unavailable",
-      `nobody answers at ${servers.join(", ")}: ${asError(thrown.errors[0]).message}`,
+      `no store answers at ${servers.join(", ")}: ${asError(thrown.errors[0]).message}`,
       { hint: "start the store, or correct --store; nodes serve without it" },
     );
   }

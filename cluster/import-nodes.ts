@@ -89,7 +89,7 @@ export async function planImport(
     ],
     warnings: nodes
       .filter(({ subnet }) => !config.parents.some((parent) => containsPrefix(parent, subnet)))
-      .map((one) => `${inWords(one)} lies outside the cluster's ranges; it stays its own`),
+      .map((one) => `${inWords(one)} lies outside the cluster's ranges; the node keeps it`),
   };
 }
 

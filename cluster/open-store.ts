@@ -27,7 +27,7 @@ export async function openCentralStore(
   const scheme = /^[a-z+]+(?=:)/.exec(address)?.[0] ?? "";
   const load = Object.hasOwn(backends, scheme) ? backends[scheme] : undefined;
   if (load !== undefined) return (await load()).openBackend(address, surroundings);
-  throw new BrokerError("invalid-config", "--store names no kind of store that this release has", {
+  throw new BrokerError("invalid-config", "--store names an unknown kind of store", {
     hint: `write an address that begins with ${Object.keys(backends).join(":, ")}: (docs/cluster.md)`,
   });
 }

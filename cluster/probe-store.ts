@@ -65,7 +65,7 @@ async function timeTransactions(central: CentralStore): Promise<readonly StoreFi
     if (code !== "store-refused") throw thrown;
     const remedy = `none for a read-only user; otherwise ${hint}`;
     return [
-      { check: "rights", state: "warning", detail: `no change is taken: ${message}`, remedy },
+      { check: "rights", state: "warning", detail: `writes are refused: ${message}`, remedy },
     ];
   }
   const [median = 0, longest = 0] = [times[TRANSACTIONS / 2], times.at(-1)];
@@ -109,13 +109,13 @@ async function readCluster(central: CentralStore): Promise<readonly StoreFinding
   const read = readClusterConfig(entry.value);
   const { nodes, nonsense } = await readNodes(central);
   const wrong = "fault" in read ? [{ key: place, fault: read.fault }, ...nonsense] : nonsense;
-  if (wrong.length === 0) return [ok("cluster", `${nodes.length} nodes, every entry makes sense`)];
+  if (wrong.length === 0) return [ok("cluster", `${nodes.length} nodes, every entry is valid`)];
   const named = wrong.slice(0, MAX_NAMED).map(({ key, fault }) => `${key} (${fault})`);
   return [
     {
       check: "cluster",
       state: "problem",
-      detail: `${wrong.length} entries make no sense: ${named.join("; ")}`,
+      detail: `${wrong.length} entries are invalid: ${named.join("; ")}`,
       remedy: "correct or delete them; docs/cluster.md says what belongs there",
     },
   ];

@@ -105,7 +105,7 @@ function understand(
   const nonsense: Nonsense[] = [];
   for (const { key, value } of entries) {
     const ip = keys.addressIn(key);
-    const read = ip === undefined ? { fault: "it is no address's name" } : readAddress(value);
+    const read = ip === undefined ? { fault: "its key is not an address" } : readAddress(value);
     if (ip === undefined || "fault" in read) {
       nonsense.push({ key: keys.shown(key), fault: "fault" in read ? read.fault : "" });
       continue;

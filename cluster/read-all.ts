@@ -17,7 +17,7 @@ export async function readAll(store: Store, prefix: string, most: number): Promi
     if (entries.length === 0) revision = page.revision;
     entries.push(...page.entries);
     if (page.more && entries.length >= most)
-      throw new BrokerError("store-refused", `more than ${most} entries stand under ${prefix}`, {
+      throw new BrokerError("store-refused", `more than ${most} entries exist under ${prefix}`, {
         hint: "another program writes there; give this cluster a prefix of its own in --store",
       });
   }

@@ -75,7 +75,7 @@ export async function readNodes({ store, keys }: CentralStore): Promise<{
     const prefix = parseBlock(entry.name);
     const block = sense(
       entry,
-      prefix === undefined ? { fault: "it is no block's name" } : readBlock(entry.value),
+      prefix === undefined ? { fault: "its key is not a block" } : readBlock(entry.value),
     );
     if (prefix !== undefined && block !== undefined)
       memberOf(block.node, block.epoch).blocks.push(prefix);

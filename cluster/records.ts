@@ -19,7 +19,7 @@ const prefix = z.pipe(
     context.issues.push({
       code: "custom",
       input: text,
-      message: `${JSON.stringify(text)} is no range in CIDR notation`,
+      message: `${JSON.stringify(text)} is not a range in CIDR notation`,
     });
     return z.NEVER;
   }),
@@ -41,7 +41,7 @@ const thresholds = z
   })
   .check(
     z.refine(({ session, fence }) => fence >= session, {
-      error: "fence is shorter than session: nodes would stop between two of their signs of life",
+      error: "fence is shorter than session: nodes would stop between two heartbeats",
     }),
   );
 
@@ -198,7 +198,7 @@ export function readAs<Schema extends z.ZodMiniType>(
   try {
     json = JSON.parse(text);
   } catch {
-    return { fault: "it is no JSON" };
+    return { fault: "it is not JSON" };
   }
   const read = z.safeParse(schema, json);
   if (read.success) return { value: read.data };

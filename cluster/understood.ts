@@ -14,11 +14,7 @@ export function understood<Value>(
   if (entry === undefined) return undefined;
   const found = read(entry.value);
   if ("value" in found) return found.value;
-  throw new BrokerError(
-    "store-refused",
-    `${keys.shown(entry.key)} makes no sense: ${found.fault}`,
-    {
-      hint: "correct or delete the entry (docs/cluster.md lists the keys)",
-    },
-  );
+  throw new BrokerError("store-refused", `${keys.shown(entry.key)} is invalid: ${found.fault}`, {
+    hint: "correct or delete the entry (docs/cluster.md lists the keys)",
+  });
 }

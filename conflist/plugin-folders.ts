@@ -56,7 +56,7 @@ async function waysToGet(plugin: string, folders: readonly string[]): Promise<st
   const elsewhere = await firstThere(plugin, USUAL_FOLDERS);
   return elsewhere === undefined
     ? "install the package containernetworking-plugins, or name the plugins' folder with --cni-bin-dir"
-    : `the container runtime does not look where it is: ln -s ${elsewhere} ${folders[0]}/`;
+    : `the container runtime does not search its folder: ln -s ${elsewhere} ${folders[0]}/`;
 }
 
 async function firstThere(plugin: string, folders: readonly string[]): Promise<string | undefined> {

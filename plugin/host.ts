@@ -109,6 +109,6 @@ const REASONS: readonly (readonly [number, string])[] = [
   [88, "it is not a socket"],
   [91, "it is a socket of another type"],
   [ECONNRESET, "the other side closed the connection"],
-  [ECONNREFUSED, "nobody listens on the socket"],
+  [ECONNREFUSED, "no process listens on the socket"],
   [122, "the disk quota is used up"],
 ];

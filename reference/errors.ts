@@ -17,7 +17,7 @@ const EXPLAINED: Readonly<Record<ErrorCode, readonly [meaning: string, next: str
   ],
   "invalid-network": [
     "A CNI configuration's ranges, routes or addresses contradict each other.",
-    "Correct the conflist; `cocoon-net conflist` prints ours.",
+    "Correct the conflist; `cocoon-net conflist` prints a valid one.",
   ],
   "unsupported-version": [
     "Two components have no version in common.",
@@ -45,15 +45,15 @@ const EXPLAINED: Readonly<Record<ErrorCode, readonly [meaning: string, next: str
   ],
   "check-failed": [
     "CHECK found that ledger, result and route differ.",
-    "`cocoon-net why <ip>`; the runtime makes the sandbox anew.",
+    "`cocoon-net why <ip>`; the runtime recreates the sandbox.",
   ],
   "commit-failed": [
     "The ledger could not be written. Nothing was changed.",
-    "Look at the disk (`cocoon-net doctor`), then repeat.",
+    "Check the disk (`cocoon-net doctor`), then repeat.",
   ],
   "route-failed": [
-    "The kernel refused a host route; the lease was taken back.",
-    "Look at the bridge (`cocoon-net status`), then repeat.",
+    "The kernel refused a host route; the lease was undone.",
+    "Check the bridge (`cocoon-net status`), then repeat.",
   ],
   "not-ready": [
     "The broker is not running, or not serving yet.",
@@ -82,7 +82,7 @@ const EXPLAINED: Readonly<Record<ErrorCode, readonly [meaning: string, next: str
   ],
   "unknown-object": [
     "The server of pools and claims has no such object, or none that you may see.",
-    "`cocoon-net get <kind>` lists those there are.",
+    "`cocoon-net get <kind>` lists the existing ones.",
   ],
   "object-in-use": [
     "The change conflicts with another object, or with a concurrent change.",
@@ -107,7 +107,7 @@ const EXPLAINED: Readonly<Record<ErrorCode, readonly [meaning: string, next: str
   unsupported: ["The platform cannot do this.", "The hint names what can be done instead."],
   "cloud-unavailable": [
     "A cloud call failed or took too long. What was done is in the journal.",
-    "Run the same command again: it goes on from there.",
+    "Run the same command again to resume.",
   ],
   "cloud-denied": [
     "Credentials, scope or permission are missing; the message names which.",
@@ -118,7 +118,7 @@ const EXPLAINED: Readonly<Record<ErrorCode, readonly [meaning: string, next: str
     "Free or raise what the message names, then run the command again.",
   ],
   "cloud-conflict": [
-    "A cloud resource of another owner is in the way.",
+    "A cloud resource of another owner conflicts with the change.",
     "Follow the message: choose another range, or remove it by hand.",
   ],
   "provisioning-unfinished": [

@@ -30,7 +30,8 @@ const MEANINGS: Readonly<Record<string, string>> = {
   "pool.shrunk": "The pool released unused addresses.",
   "attachment.refused": "An ADD arrived after its container's DEL.",
   "dhcp.refused": "A DHCP request was refused; `reason` says why.",
-  "dhcp.dropped": "A DHCP message got no answer; `reason` says why. At most five are logged a second.",
+  "dhcp.dropped":
+    "A DHCP message got no answer; `reason` says why. At most five are logged a second.",
   "dhcp.limited": "A bridge port asked for more addresses than its limit.",
   "dhcp.flooded": "A bridge port sent too many DHCP requests.",
   "port.dropped": "The guards dropped frames of a VM.",

@@ -29,7 +29,7 @@ export function createNotifier(options: {
     const fault = options.sendDatagram(options.socket, message);
     if (fault === undefined || told.has(fault)) return;
     told.add(fault);
-    options.onError(`systemd cannot be told on ${options.socket}: ${fault}`);
+    options.onError(`cannot notify systemd on ${options.socket}: ${fault}`);
   };
   let watchdog: NodeJS.Timeout | undefined;
   return {

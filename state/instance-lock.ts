@@ -52,7 +52,7 @@ export function takeInstanceLock(path: string, other: Holder = broker): Disposab
     }
     closeSync(file);
   }
-  throw new BrokerError("already-running", `${path} is taken away again and again`, {
+  throw new BrokerError("already-running", `${path} keeps being removed`, {
     hint: other.hint,
   });
 }

@@ -163,7 +163,7 @@ export function withProvisioning(pool: PoolFile, provisioning: Provisioning): Po
   if (issue !== undefined)
     throw new BrokerError(
       "invalid-config",
-      `pool.json is not written, for it could not be read again: ${PROVISIONING_KEY}.${issue.path.join(".")}: ${issue.message}`,
+      `pool.json was not written, because it would be unreadable: ${PROVISIONING_KEY}.${issue.path.join(".")}: ${issue.message}`,
       { hint: UNDO },
     );
   return { ...pool, extra: { ...pool.extra, [PROVISIONING_KEY]: provisioning } };

@@ -87,7 +87,7 @@ async function serve(
     response.setHeader("Allow", match.allowed.join(", "));
     sendJson(response, 405, {
       code: "invalid-request",
-      message: `${request.method} is not for this path`,
+      message: `${request.method} is not allowed on this path`,
       details: "",
       hint: `use ${match.allowed.join(" or ")}`,
     });
@@ -196,7 +196,7 @@ function repairOf(body: unknown): boolean {
   const parsed = z.safeParse(fsckRequest, body);
   if (parsed.success) return parsed.data.repair ?? false;
   throw new BrokerError("invalid-request", "`repair` is neither true nor false", {
-    hint: 'send {"repair": false} to look only',
+    hint: 'send {"repair": false} to check without repairing',
   });
 }
 
@@ -205,7 +205,7 @@ function labelOf(body: unknown): string {
   if (parsed.success) return parsed.data.vmID;
   throw new BrokerError(
     "invalid-request",
-    "`vmID` is no text of at most 253 printable characters",
+    "`vmID` is not a string of at most 253 printable characters",
     {
       hint: 'send {"vmID": "vm-7"}',
     },

@@ -72,5 +72,5 @@ export function blockSupply(options: BlockSupplyOptions): Supply {
 
 const tooMany = (): BrokerError =>
   new BrokerError("cloud-limit", `this node has ${MOST_BLOCKS} further blocks, and takes no more`, {
-    hint: "give larger blocks: cocoon-net cluster edit --prefix-length",
+    hint: "use larger blocks: cocoon-net cluster edit --prefix-length",
   });

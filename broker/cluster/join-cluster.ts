@@ -112,7 +112,10 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
         health.clear(MOVED);
         return own;
       } catch (thrown) {
-        health.warn(MOVED, `the cloud does not say who has ${ips.join(" ")}: ${inWords(thrown)}`);
+        health.warn(
+          MOVED,
+          `the cloud does not report the owner of ${ips.join(" ")}: ${inWords(thrown)}`,
+        );
         throw thrown;
       }
     },
@@ -125,7 +128,7 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
       const next = `cocoon-net move ${ips[0]} --to ${node}`;
       health.warn(
         LATE,
-        `on the way here for more than ten minutes: ${ips.join(" ")}; next: ${next}`,
+        `moving to this node for more than ten minutes: ${ips.join(" ")}; next: ${next}`,
       );
     },
   });

@@ -76,7 +76,7 @@ async function until(
     signal.throwIfAborted();
   }
   if (isTakenUp()) return;
-  throw new BrokerError("system-failure", `the broker does not follow ${poolFile}`, {
+  throw new BrokerError("system-failure", `the broker has not applied ${poolFile}`, {
     hint: "its log says what is wrong with the file",
   });
 }
@@ -84,7 +84,7 @@ async function until(
 function checked(pool: PoolFile | undefined, { poolFile }: PoolPaths): PoolFile {
   const state = provisioningOf(pool)?.state;
   if (pool !== undefined && state !== "provisioning" && state !== "removing") return pool;
-  throw new BrokerError("provisioning-unfinished", `${poolFile} is being made or removed`, {
+  throw new BrokerError("provisioning-unfinished", `${poolFile} is being created or removed`, {
     hint: "finish cocoon-net init or teardown by running it again",
   });
 }

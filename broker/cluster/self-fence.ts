@@ -72,7 +72,7 @@ export async function openSelfFence(options: SelfFenceOptions): Promise<SelfFenc
       if (conflict !== undefined && disputed.length === 0) return conflict;
       if (isDrained) return "the node is being drained";
       if (seconds === 0 || clock.boottime() < certain() + seconds * SECOND) return undefined;
-      return `the cluster has not heard of this node for ${seconds} s and may give its subnet to another`;
+      return `the cluster has had no heartbeat from this node for ${seconds} s and may reassign its subnet`;
     },
     joined(heard) {
       certain = heard;

@@ -20,7 +20,7 @@ export function differenceOf(
 function inWords(text: string | undefined): { readonly words: string; readonly compared: string } {
   if (text === undefined) return { words: "free", compared: "" };
   const read = readAddress(text);
-  if ("fault" in read) return { words: "an entry that makes no sense", compared: text };
+  if ("fault" in read) return { words: "an invalid entry", compared: text };
   const { node, epoch, state, holder, mac, vmID } = read.value;
   return {
     words: describeAddress(read.value),

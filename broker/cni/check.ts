@@ -87,7 +87,7 @@ async function checkRoutes(
     if (routed && !(await leasing.routeStands(ip)))
       return failed(
         `the host route of ${ip} is missing`,
-        `the broker puts it back within seconds; if not: cocoon-net why ${ip}`,
+        `the broker restores it within seconds; if not: cocoon-net why ${ip}`,
       );
   }
   return undefined;

@@ -212,7 +212,7 @@ async function status(ports: CniPorts, call: StatusCall): Promise<Success | CniF
     return failure(
       cniCodes.unavailable,
       `no addresses are left in pool ${pool.name}`,
-      "cocoon-net leases shows who holds them",
+      "cocoon-net leases shows the holders",
     );
   }
   return nothing;

@@ -56,7 +56,7 @@ export function createLostRequests(options: LostRequestsOptions, timer?: Timer):
   function tell(blocked: Blocked | undefined): void {
     const cause =
       blocked === undefined
-        ? "no rule of a firewall was found that drops them"
+        ? "no firewall rule that drops them was found"
         : `dropped in ${describeDrop(blocked.drop)}; to let them pass: ${remedyFor(blocked)}`;
     const message = `DHCP requests reach ${bridge} and not the broker: ${cause}`;
     if (message === told) return;

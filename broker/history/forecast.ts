@@ -41,7 +41,10 @@ export function forecast(samples: readonly UseSample[], now: UseSample): Forecas
     };
   const remaining = Math.round(left / best.rate);
   if (remaining > HORIZON)
-    return { trend: "steady", text: `not full within a year at the rate of the last ${roughly(best.span)}` };
+    return {
+      trend: "steady",
+      text: `not full within a year at the rate of the last ${roughly(best.span)}`,
+    };
   return {
     trend: "growing",
     fullAt: now.at + remaining,

@@ -137,7 +137,11 @@ export function openHistory(options: HistoryOptions): History {
   });
   telemetry.identifyBy(clientOf);
   telemetry.subscribe((recorded, event) => {
-    if (event.event === "lease.bound" && event.owner.kind === "guest" && recorded.port !== undefined)
+    if (
+      event.event === "lease.bound" &&
+      event.owner.kind === "guest" &&
+      recorded.port !== undefined
+    )
       lastPorts.set(event.ip, recorded.port);
     if (levelOf(event) === "debug") return;
     // A guest can invent MACs and names, but not a port. A pod gets a new port with each sandbox.

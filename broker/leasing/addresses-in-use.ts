@@ -61,5 +61,5 @@ function unknownHolders(ledger: Ledger): string | undefined {
     if (state === "leased" && owner.kind === "found") held.push(ip);
   if (held.length === 0) return undefined;
   const more = held.length > SHOWN ? ` and ${held.length - SHOWN} more` : "";
-  return `in use without a record, and given to nobody: ${held.slice(0, SHOWN).join(", ")}${more}`;
+  return `in use without a record, so not allocated: ${held.slice(0, SHOWN).join(", ")}${more}`;
 }

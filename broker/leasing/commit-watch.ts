@@ -47,7 +47,7 @@ export function createCommitWatch({ leasing, health, log }: CommitWatchOptions):
       }
       if (failures < FAILURES) return;
       health.unwritableSince = since;
-      health.warn(ABOUT, `no address has been given since ${since}: ${inWords(error)}`);
+      health.warn(ABOUT, `no address has been allocated since ${since}: ${inWords(error)}`);
     },
     succeeded() {
       failures = 0;

@@ -30,7 +30,7 @@ export function createContainers({ leasing, vms, closed, routeStands }: Containe
   const refuseWhenClosed = (isRepeat: boolean): void => {
     const reason = closed(undefined, isRepeat);
     if (reason === undefined) return;
-    throw new BrokerError("not-ready", `no address is given here: ${reason}`, {
+    throw new BrokerError("not-ready", `this node allocates no addresses: ${reason}`, {
       hint: "send the pod to another node; cocoon-net status shows this node's state",
     });
   };

@@ -140,7 +140,7 @@ async function catchUp(
   if (condition === "damaged")
     log.warn(
       health.ledgerView(),
-      "the ledger is damaged: looking for addresses in use before any is given",
+      "the ledger is damaged: looking for addresses in use before any is allocated",
     );
   if (condition === "restored")
     log.info(health.ledgerView(), "the ledger was restored: looking for addresses in use first");
@@ -158,6 +158,6 @@ async function catchUp(
     log.warn(`the spool is read again once the broker serves: ${error.message}`);
     return 0;
   });
-  if (released > 0) log.info({ released }, `${released} spooled releases made`);
+  if (released > 0) log.info({ released }, `${released} spooled releases applied`);
   health.rebuilt();
 }

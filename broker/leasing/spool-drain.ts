@@ -162,7 +162,7 @@ async function releaseFile(
 /** The file is out of the way; whatever it was to release is found by its evidence. */
 class SetAside extends Error {
   constructor(why: string) {
-    super(`${why}; set aside under .rejected`);
+    super(`${why}; moved to .rejected`);
   }
 }
 

@@ -241,8 +241,8 @@ const NO_ROUTE: ReadonlySet<number> = new Set([
 ]);
 
 const taken = ({ ip, kind }: Stranger): BrokerError =>
-  new BrokerError("route-failed", `cannot route ${ip}: ${kind} of another owner stands there`, {
-    hint: `ip route show table all ${ip}; ip neigh show ${ip}; the address is kept back from now on`,
+  new BrokerError("route-failed", `cannot route ${ip}: ${kind} of another owner exists`, {
+    hint: `ip route show table all ${ip}; ip neigh show ${ip}; the address is no longer allocated`,
   });
 
 const withoutBridge = (change: RouteChange, bridge: string): BrokerError | undefined =>
@@ -252,6 +252,6 @@ const withoutBridge = (change: RouteChange, bridge: string): BrokerError | undef
         "route-failed",
         `cannot route ${change.ip}: there is no interface ${bridge}`,
         {
-          hint: "the broker makes its bridge again within seconds; try again",
+          hint: "the broker recreates its bridge within seconds; try again",
         },
       );

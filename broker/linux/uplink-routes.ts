@@ -50,7 +50,7 @@ export function openUplinkRoutes(netlink: Netlink): UplinkPort {
       const mac = await macOfLink(netlink, link);
       if (mac === undefined)
         throw new BrokerError("system-failure", `the NIC with index ${link} is gone`, {
-          hint: "it is looked for again when a link changes",
+          hint: "the broker retries when a link changes",
         });
       return whoHas({ link, mac, wanted: gateway, sender });
     },

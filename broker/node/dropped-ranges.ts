@@ -25,7 +25,7 @@ export const closedForwarding = (bridge: string): BrokerError =>
   new BrokerError(
     "system-failure",
     `nothing is forwarded from ${bridge}: the rules that drop ranges cannot be written`,
-    { hint: "remove what keeps iptables from working; the broker tries again every ten seconds" },
+    { hint: "repair iptables; the broker tries again every ten seconds" },
   );
 
 /** Names the ranges that nothing of ours drops; `undefined` when there is none. */
@@ -39,7 +39,7 @@ export function undroppedRanges(network: NodeNetwork): BrokerError | undefined {
     "invalid-config",
     `traffic from ${bridge} to ${ranges.map(formatPrefix).join(", ")} is not dropped: the broker makes no iptables rules here`,
     {
-      hint: "let it: adopt with --manage-iptables, start without --skip-iptables; or drop it by rules of your own",
+      hint: "adopt with --manage-iptables and start without --skip-iptables, or drop the traffic with your own rules",
     },
   );
 }

@@ -56,7 +56,7 @@ function foreignBridge(
   const held = addresses.map((address) => `${address.ip}/${address.length}`).join(", ") || "none";
   return new BrokerError(
     "foreign-bridge",
-    `the ${kind} ${link.name} belongs to someone else: addresses ${held}; ports ${ports.join(", ") || "none"}`,
+    `the ${kind} ${link.name} belongs to another program: addresses ${held}; ports ${ports.join(", ") || "none"}`,
     {
       details: "it was left as it is",
       hint: "choose another name with --bridge, for example --bridge cocoon0",

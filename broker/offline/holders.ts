@@ -70,7 +70,7 @@ export async function holdersOf(
   const holding = held.filter((lease) => !gone.has(lease));
   return {
     lines: [
-      ...(condition === "damaged" ? [`the ledger cannot say who holds addresses: ${detail}`] : []),
+      ...(condition === "damaged" ? [`the holders cannot be read from the ledger: ${detail}`] : []),
       ...holding.map(({ ip, owner }) => `${ip} is in use by ${describeOwner(owner)}`),
       ...troubles,
     ],

@@ -18,7 +18,7 @@ export async function copyLedger(config: Config, time: string): Promise<string> 
     return formatCopy({ node, subnet, time, records });
   const reason = condition === "missing" ? "it is empty" : `it is damaged: ${detail}`;
   throw new BrokerError("system-failure", `no copy was made of ${config.ledgerPath}: ${reason}`, {
-    hint: "start the broker, which finds what is in use; an earlier copy is taken in by cocoon-net restore",
+    hint: "start the broker, which scans for addresses in use, or load an earlier backup with cocoon-net restore",
   });
 }
 
@@ -41,7 +41,7 @@ export async function planRestoration(
       "invalid-config",
       `${path} is of node ${copy.node} (${copy.subnet}), and this is ${nodeName} (${subnet})`,
       {
-        hint: `take a copy of this node; if it is in the place of the other one, first give it --node-name ${copy.node} --subnet ${copy.subnet} by cocoon-net adopt or init`,
+        hint: `use a backup of this node; if this machine replaces that node, first set --node-name ${copy.node} --subnet ${copy.subnet} with cocoon-net adopt or init`,
       },
     );
   const { ledger } = await readServedLedger(config.ledgerPath);
@@ -56,6 +56,6 @@ export const restoreLedger = (
   tell: (text: string) => void,
 ): Promise<string | undefined> =>
   replaceLedger(ledgerPath, records, {
-    detail: `a copy of ${copy.time} was taken in`,
+    detail: `the backup of ${copy.time} was restored`,
     trouble: (error) => tell(`${ledgerPath}: ${toBrokerError(error).message}`),
   });

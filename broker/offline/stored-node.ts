@@ -32,10 +32,17 @@ export async function readStoredNode(
     leases: async () => [...leaseViews(ledger, pool, 0)],
     address: async (ip) => ({ ...addressView(ledger, pool, ip, 0), history: [] }),
     reservations: async () =>
-      Array.from(ledger.reservations.all(), ({ ip, holder }) => ({ ip, [holder.kind]: holder.name })),
+      Array.from(ledger.reservations.all(), ({ ip, holder }) => ({
+        ip,
+        [holder.kind]: holder.name,
+      })),
     async history(query) {
       const portOf = await recordedPorts(config.historyPath, query);
-      return readHistory(config.historyPath, query, presentHoldings([...ledger.leases()], (lease) => holdingOf(lease, 0, portOf)));
+      return readHistory(
+        config.historyPath,
+        query,
+        presentHoldings([...ledger.leases()], (lease) => holdingOf(lease, 0, portOf)),
+      );
     },
   };
 }

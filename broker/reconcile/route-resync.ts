@@ -96,5 +96,5 @@ const neighbourOf = ({ owner, mac }: Lease): Mac | undefined =>
 
 export function tellResync(outcome: ResyncOutcome, log: Pick<Logger, "info" | "debug">): void {
   const { added, deleted, failed } = outcome;
-  log[added + deleted + failed > 0 ? "info" : "debug"](outcome, "host routes put right");
+  log[added + deleted + failed > 0 ? "info" : "debug"](outcome, "host routes repaired");
 }

@@ -52,7 +52,7 @@ export function nodeReports(
       health.setup = [...items.values()];
       telemetry.log.info(
         { changed: report.made.map(describeStep) },
-        `node set-up: ${report.made.length} items put right`,
+        `node set-up: ${report.made.length} items changed`,
       );
       for (const { item, error } of report.problems) telemetry.log.warn({ item }, error.message);
     },
@@ -65,7 +65,7 @@ export function nodeReports(
       if (named.length === 0) return health.clear("mtu");
       const more = named.length > SHOWN ? ` and ${named.length - SHOWN} more` : "";
       const text = `the uplinks have MTU ${mtu} and these containers another: ${named.slice(0, SHOWN).join(", ")}${more}`;
-      health.warn("mtu", `${text}; make them anew`);
+      health.warn("mtu", `${text}; recreate them`);
       telemetry.log.warn(text);
     },
     contested(item) {

@@ -82,6 +82,6 @@ function report(changes: readonly UplinkChange[], { metrics, log }: Telemetry): 
   for (const { change } of changes) metrics.nodeRepair(change);
   log.info(
     { changed: changes.map(describeUplinkChange) },
-    `uplinks: ${changes.length} items put right`,
+    `uplinks: ${changes.length} items changed`,
   );
 }

@@ -24,7 +24,7 @@ export function openGoLeases(options: GoLeasesOptions): Pick<Mirror, "read"> {
       const found = await file.read();
       const pid = found === undefined ? undefined : livingDaemon();
       if (pid === undefined) return found;
-      trouble([`not taken in, for a Go daemon (process ${pid}) goes by it`]);
+      trouble([`not imported, because a Go daemon (process ${pid}) uses it`]);
       return undefined;
     },
   };

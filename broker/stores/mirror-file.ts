@@ -110,7 +110,7 @@ const contentOf = (path: string): Promise<Buffer | Error | undefined> =>
 function writeFault(path: string, thrown: unknown): BrokerError {
   const reason = toBrokerError(thrown).message;
   const hint = `check owner, mode and free space of ${path} and its folder; the ledger itself is not affected`;
-  return new BrokerError("system-failure", `cannot write the lease mirror ${path}: ${reason}`, {
+  return new BrokerError("system-failure", `cannot write the lease file ${path}: ${reason}`, {
     hint,
     cause: thrown,
   });

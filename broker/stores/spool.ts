@@ -88,7 +88,7 @@ async function readRelease(path: string): Promise<string | undefined> {
 
 const noRelease = (message: string): BrokerError =>
   new BrokerError("invalid-request", message, {
-    hint: "it is set aside under .rejected; remove it when you have looked at it",
+    hint: "it was moved to .rejected; inspect it, then remove it",
   });
 
 function ignoreMissing(thrown: unknown): undefined {

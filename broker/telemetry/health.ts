@@ -81,7 +81,7 @@ export class Health {
     const { detail } = this.ledgerView();
     this.ledger = {
       condition: "sound",
-      ...(detail === undefined ? {} : { detail: `put right at start: ${detail}` }),
+      ...(detail === undefined ? {} : { detail: `repaired at start: ${detail}` }),
     };
   }
 
@@ -93,7 +93,7 @@ export class Health {
   /** The ledger as `status` shows it. */
   ledgerView(): Pick<StatusAnswer["ledger"], "condition" | "detail"> {
     const { condition, detail, aside } = this.ledger;
-    const words = [detail, aside === undefined ? undefined : `put aside as ${aside}`];
+    const words = [detail, aside === undefined ? undefined : `moved to ${aside}`];
     const told = words.filter((word) => word !== undefined).join("; ");
     return told === "" ? { condition } : { condition, detail: told };
   }

@@ -79,7 +79,7 @@ export function createMetrics(lostLogLines: () => number = () => 0): Metrics {
   ]);
   const orphaned = counter(
     "cocoon_net_reconciler_findings_total",
-    "Addresses whose holder was found to be gone, by what showed it.",
+    "Addresses whose holder was found to be gone, by evidence.",
     ["finding"],
   );
   const calls = new Histogram({
@@ -192,7 +192,7 @@ function registerGauges(registry: Registry, source: () => Observed): void {
     );
     plain(
       "cocoon_net_cluster_lag_seconds",
-      "For how long the central store has not had the node's newest leases.",
+      "Age of the oldest change that the central store lacks.",
       ({ cluster }) => cluster?.lag ?? 0,
     );
     plain(
@@ -202,7 +202,7 @@ function registerGauges(registry: Registry, source: () => Observed): void {
     );
     plain(
       "cocoon_net_cluster_blocks",
-      "Blocks of the cluster of which the node has addresses, its subnet included.",
+      "Blocks in which the node has addresses, including its subnet.",
       ({ blocks }) => blocks,
     );
   }

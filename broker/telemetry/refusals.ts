@@ -48,7 +48,8 @@ function causeOf(event: BusinessEvent): Cause | undefined {
   }
   if (event.event === "pool.exhausted")
     return {
-      why: event.pool === NODE_POOL ? "the node's pool was full" : `the pool ${event.pool} was full`,
+      why:
+        event.pool === NODE_POOL ? "the node's pool was full" : `the pool ${event.pool} was full`,
       next:
         event.pool === NODE_POOL
           ? "enlarge the pool or free an address; the client retries by itself"

@@ -141,19 +141,19 @@ function messageOf(event: BusinessEvent): string {
     case "node.over":
       return `this node has lost its subnet, and its leases end: ${event.reason}; cocoon-net teardown, then cocoon-net init`;
     case "reclaim.step":
-      return `node ${event.node} was given up: ${event.step}`;
+      return `node ${event.node} is being reclaimed: ${event.step}`;
     case "reclaim.failed":
-      return `the cloud did not give node ${event.node}'s addresses back: ${event.reason}`;
+      return `the cloud did not release the addresses of node ${event.node}: ${event.reason}`;
     case "reclaim.suspended":
       return `reclaim is suspended: ${event.reason}; cocoon-net reclaim resume`;
     case "reclaim.resumed":
       return "the nodes that fell silent together are back: reclaim has resumed";
     case "cooling.shortened":
-      return `${event.ip} given again before its cooling ended: nothing else was free in ${event.pool}`;
+      return `${event.ip} was reused while cooling: no other address was free in pool ${event.pool}`;
     case "cooling.requested":
-      return `${event.ip} given again before its cooling ended: ${describeOwner(event.owner)} asked for it, last held by ${event.last}`;
+      return `${event.ip} was reused while cooling: ${describeOwner(event.owner)} asked for it, last held by ${event.last}`;
     case "pool.exhausted":
-      return `no address is free in ${event.pool}`;
+      return `no address is free in pool ${event.pool}`;
     case "pool.grown":
       return `the pool has grown by ${event.blocks.join(" ")}`;
     case "pool.shrunk":
@@ -165,7 +165,7 @@ function messageOf(event: BusinessEvent): string {
     case "dhcp.dropped":
       return `DHCP request dropped (${event.reason})`;
     case "dhcp.limited":
-      return `${event.mac} gets no address: port ${event.port} has as many as it may (${event.limit}; those that cool or are in quarantine count)`;
+      return `${event.mac} gets no address: port ${event.port} has reached its limit of ${event.limit}, including cooling and quarantined addresses`;
     case "dhcp.flooded":
       return `port ${event.port} floods the DHCP server: ${event.dropped} of its requests were dropped`;
     case "port.dropped":

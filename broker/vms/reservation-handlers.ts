@@ -85,7 +85,7 @@ function viewer({
         ? view("leased", describeUser(lease))
         : view("unavailable", `leased to ${describeUser(lease)}`);
     if (own !== undefined) {
-      const until = own.attachment === undefined ? "it restarts its network" : "it is created anew";
+      const until = own.attachment === undefined ? "it restarts its network" : "it is recreated";
       return view("waiting", `the VM keeps ${own.ip} until ${until}`);
     }
     return holder.kind === "vm" && !hasVmNames()

@@ -50,7 +50,7 @@ function forPeople(found: Omit<FoundAddress, "nonsense">, now: number): string {
         "in no node's",
     ],
     ["moving", move && `from ${move.from.node} to ${move.to.node}, begun ${time(move.since)}`],
-    ["state", lease?.state ?? "free, as far as the store knows"],
+    ["state", lease?.state ?? "free, according to the store"],
     ["node", lease?.node],
     ["name", lease?.name],
     ["owner", lease?.holder],

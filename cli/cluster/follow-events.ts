@@ -63,7 +63,7 @@ function describeClusterEvent(event: ClusterEvent): string {
     case "addresses.missed":
       return "some address changes were missed; cocoon-net leases --cluster shows the current state";
     case "entry.nonsense":
-      return `${event.key} makes no sense: ${event.fault}`;
+      return `${event.key} is invalid: ${event.fault}`;
     default:
       return event satisfies never;
   }

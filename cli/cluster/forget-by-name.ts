@@ -73,7 +73,7 @@ export async function forgetByName(
   await requireConsent(context, {
     yes: confirmPoweredOff,
     because: [`other nodes may get ${blocks.join(" ") || "its name"} at once`],
-    question: `Is the machine ${node} powered off, for good?`,
+    question: `Is the machine ${node} permanently off?`,
     flag: "--confirm-powered-off",
   });
   await freeByHand({
@@ -101,11 +101,11 @@ async function lookAt(
     )
     .catch((thrown: unknown) => {
       throw new BrokerError("cloud-unavailable", `its cloud was not asked: ${inWords(thrown)}`, {
-        hint: "run this where the cloud can be reached; or give --no-cloud, and take its addresses from the machine by hand",
+        hint: "run this where the cloud can be reached; or pass --no-cloud and detach the machine's addresses by hand",
       });
     });
   if (state.state !== "running") return state;
-  throw new BrokerError("not-confirmed", `${machine.node} runs, says its cloud`, {
+  throw new BrokerError("not-confirmed", `the cloud reports that ${machine.node} is running`, {
     hint: "power the machine off first",
   });
 }

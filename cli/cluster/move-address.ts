@@ -34,13 +34,13 @@ export async function moveByName(
 function inWords(step: Move["step"], { from, to }: Move): string {
   switch (step) {
     case "releasing":
-      return `${from.node} lets go of it`;
+      return `${from.node} releases it`;
     case "moving":
-      return `the cloud takes it to ${to.node}, which can last a minute`;
+      return `the cloud moves it to ${to.node}, which can take a minute`;
     case "accepting":
       return `${to.node} is asked to serve it`;
     case "arriving":
-      return `${to.node} takes it up`;
+      return `${to.node} starts to serve it`;
     default:
       return step satisfies never;
   }

@@ -49,7 +49,7 @@ export async function registerNode(
 async function takePool(context: Context, config: Config): Promise<void> {
   const { platform = "local" } = config;
   if (isCloud(platform))
-    throw new BrokerError("invalid-config", `--register is not for platform ${platform}`, {
+    throw new BrokerError("invalid-config", `--register does not work on platform ${platform}`, {
       hint: "run cocoon-net init: it obtains the node's addresses from the cloud",
     });
   const { makeDefault, warnings } = await planNetworks(config, undefined);

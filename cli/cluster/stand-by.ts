@@ -74,7 +74,7 @@ async function watch(
         await delay((seconds * SECOND) / LOOKS, undefined, { signal }).catch(() => undefined);
         continue;
       }
-      tell(`taking the place of ${place.node}`);
+      tell(`replacing ${place.node}`);
       const code = await runOwnCommand(
         config,
         "takeover",
@@ -83,7 +83,7 @@ async function watch(
       );
       if (await isServable(config)) return;
       refused.add(nameOf(place));
-      tell(`the place of ${place.node} was not taken: exit code ${code}`);
+      tell(`${place.node} was not replaced: exit code ${code}`);
       await delay(RETRY, undefined, { signal }).catch(() => undefined);
     }
   } finally {

@@ -113,7 +113,7 @@ async function make(
 async function refusePool({ poolFile }: Config): Promise<void> {
   const pool = await readPoolFile(poolFile);
   if (pool === undefined) return;
-  throw new BrokerError("not-confirmed", `this machine has a pool of its own: ${pool.subnet}`, {
+  throw new BrokerError("not-confirmed", `this machine already has a pool: ${pool.subnet}`, {
     hint: "run this on a machine without one, or run cocoon-net teardown first",
   });
 }
@@ -126,7 +126,7 @@ function stepsOf(estate: Estate, inUse: number): readonly Step[] {
     terms.fence > 0 ? `, and ${Math.round(fencedAfter(terms.fence))} s have passed` : "";
   const off = terms.mayRun
     ? "it was drained"
-    : `its machine is off${asked ? ", says its cloud" : ""}`;
+    : `its machine is off${asked ? ", as its cloud reports" : ""}`;
   return [
     {
       action: "wait",

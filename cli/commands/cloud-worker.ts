@@ -5,7 +5,7 @@ import type { Context } from "#cli/context.ts";
 
 export const workerCommand = (context: Context): Command =>
   new Command("cloud-worker")
-    .description("work in the cloud for dead machines; the reclaimer starts it")
+    .description("make the reclaimer's cloud calls; the reclaimer starts it")
     .action(async () => {
       const { serveQuestions } = (await import("#cli/cluster/work.ts")).clusterWork;
       await serveQuestions(context);

@@ -107,7 +107,7 @@ async function agree({ terminal, now }: Context, config: Config): Promise<void> 
   const { poolFile } = config;
   if ((await readPoolFile(poolFile)) === undefined)
     throw new BrokerError("no-pool", `this node has no address pool: ${poolFile} does not exist`, {
-      hint: "give it one with cocoon-net init or adopt, which take --make-default too",
+      hint: "create one with cocoon-net init or adopt; both accept --make-default",
     });
   const { lockProvisioning } = (await import("#broker/offline/work.ts")).offlineWork;
   using _held = lockProvisioning(config);

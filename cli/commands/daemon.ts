@@ -17,7 +17,7 @@ export function daemonCommand(context: Context): Command {
     .addOption(
       new Option(
         "--standby",
-        "on a machine without a pool, take the place of the first node that dies, then serve",
+        "on a machine without a pool, replace the first node that dies, then serve",
       ).conflicts("register"),
     );
   addSettings(command, "daemon").addHelpText(

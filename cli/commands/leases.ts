@@ -101,7 +101,7 @@ async function forget(
       () => client.address(ip, "look"),
     );
     const data = { dryRun: true, ip, released: false, owner: lease?.owner ?? "nobody", usage };
-    const outcome = lease === undefined ? "nobody holds it" : outcomeOf(lease, usage, options);
+    const outcome = lease === undefined ? "it has no lease" : outcomeOf(lease, usage, options);
     await say(context, command, data, `${DRY_RUN}${ip}: ${outcome}`);
     return;
   }

@@ -42,7 +42,7 @@ export function restoreCommand(context: Context): Command {
     const { lockBroker } = (await import("#broker/offline/work.ts")).offlineWork;
     using _stopped = dryRun ? undefined : lockBroker(config);
     const at = quarantine === true ? context.now() : undefined;
-    const plan = await context.terminal.progress("reading copy and ledger", () =>
+    const plan = await context.terminal.progress("reading the backup and the ledger", () =>
       planRestoration(config, path, at),
     );
     const answer = answerOf(plan, { dryRun, quarantine: quarantine === true });
@@ -90,7 +90,7 @@ function answerOf(
     back: back.map(rowOf),
     givenAway: givenAway.map((lease): Row => {
       const row = rowOf(lease);
-      return { ...row, afterwards: quarantine ? "nobody, for an hour" : row.present };
+      return { ...row, afterwards: quarantine ? "quarantined for an hour" : row.present };
     }),
   };
 }

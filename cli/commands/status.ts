@@ -143,9 +143,7 @@ function forPeople(status: StatusAnswer, now: number): string {
     ...(status.forecast === undefined
       ? []
       : [["pool", useInWords(status.pool, status.forecast)] as const]),
-    ...(status.enlarge === undefined
-      ? []
-      : [["enlarge", status.enlarge] as const]),
+    ...(status.enlarge === undefined ? [] : [["enlarge", status.enlarge] as const]),
     ...(status.cluster === undefined ? [] : [["cluster", clusterInWords(status.cluster)] as const]),
   ]);
   return `${pairs}\n${poolTable(status.pools)}`;

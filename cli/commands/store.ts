@@ -10,7 +10,7 @@ import { addSettings } from "#cli/setting-options.ts";
 
 export function storeCommand(context: Context): Command {
   return new Command("store")
-    .description("look after the central store")
+    .description("check, back up or restore the central store")
     .helpCommand(false)
     .addHelpText("after", "\nExamples:\n  cocoon-net store check --store etcd://10.0.0.2:2379")
     .addCommand(checkCommand(context))

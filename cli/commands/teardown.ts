@@ -95,7 +95,7 @@ export function teardownCommand(context: Context): Command {
       ...(config.store === undefined || pool === undefined
         ? []
         : [
-            `${pool.subnet} stays ${pool.nodeName}'s in the cluster, for when it is set up again; else free it by ${forgetting(pool.nodeName)}`,
+            `${pool.subnet} stays assigned to ${pool.nodeName} in the cluster, so that the node can be set up again; to free it, run ${forgetting(pool.nodeName)}`,
           ]),
     ];
     const isEmpty =

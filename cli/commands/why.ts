@@ -68,8 +68,19 @@ export function whyCommand(context: Context): Command {
         at,
         limit: isWide(command) || isForPrograms(command) ? SHOWN_WIDE : SHOWN,
       };
-      const found = await readNode(context, config, (node) => explain(node, question, config.bridge), down);
-      await show(context, command, question, found, problems instanceof BrokerError ? [] : problems);
+      const found = await readNode(
+        context,
+        config,
+        (node) => explain(node, question, config.bridge),
+        down,
+      );
+      await show(
+        context,
+        command,
+        question,
+        found,
+        problems instanceof BrokerError ? [] : problems,
+      );
     },
   );
 }
@@ -151,7 +162,9 @@ async function show(
       "unknown-lease",
       `this node has no lease or refused request of ${subject}`,
       {
-        details: [...notes, ...blocking.map(({ what, why }) => `${what}: ${why}`)].map(oneLine).join("\n  "),
+        details: [...notes, ...blocking.map(({ what, why }) => `${what}: ${why}`)]
+          .map(oneLine)
+          .join("\n  "),
         hint: "for a VM, try its MAC or port, check its DHCP client, and run cocoon-net doctor. To search other nodes: cocoon-net leases --cluster <name>",
       },
     );
@@ -178,7 +191,9 @@ async function show(
       notes.map((note) => `${oneLine(note)}\n`).join(""),
       problemsText(problems, context.terminal, wide),
       holdingsText(holdings),
-      at === undefined || wide ? eventsText(events, context.now(), context.terminal.screen !== undefined && !wide) : "",
+      at === undefined || wide
+        ? eventsText(events, context.now(), context.terminal.screen !== undefined && !wide)
+        : "",
       truncated && at === undefined && !wide ? "Older entries: --output wide\n" : "",
       address?.excluded === undefined
         ? ""

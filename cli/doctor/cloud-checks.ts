@@ -20,7 +20,7 @@ const rows: Readonly<Record<DifferenceTopic, Row>> = {
     check: "cloud subnet",
     state: "problem",
     symptom: symptoms.wrongSubnet,
-    also: "if pool.json is of another subnet than the node: init or adopt with the right --subnet (teardown first)",
+    also: "if pool.json names the wrong subnet: run init or adopt with the right --subnet (teardown first)",
   },
   range: { check: "secondary range", state: "problem", symptom: symptoms.rangeTooSmall },
   link: { check: "cloud link", state: "problem", symptom: symptoms.unreachable },
@@ -71,7 +71,7 @@ function unread(pool: PoolFile, reason: string): readonly Finding[] {
     cloud,
     warning(
       "security group",
-      "whether it lets the VPC in could not be checked",
+      "its ingress rules for the VPC could not be checked",
       `look for this ingress rule in the security groups of the node's interfaces: policy accept, protocol all, ports -1/-1, source ${source}; and for no rule with policy drop before it`,
       symptoms.acrossHosts,
     ),

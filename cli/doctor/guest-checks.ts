@@ -15,7 +15,9 @@ export function checkNft(
   const missing = "nft is not installed";
   const flood = "one bridge port can block DHCP for all others";
   const risk =
-    guestMacCheck === false ? flood : `${flood}, and guests can send with another guest's MAC or address`;
+    guestMacCheck === false
+      ? flood
+      : `${flood}, and guests can send with another guest's MAC or address`;
   return warning(check, `${missing}: ${risk}`, "apt-get install nftables");
 }
 

@@ -72,7 +72,7 @@ export function checkGoLeftovers({ goLeftovers: commands }: MachineFacts): Findi
   return warning(
     check,
     `the Go version of cocoon-net left ${commands.length} rules and files: guests' packets may leave with the node's address`,
-    `if it does not come back: ${commands.join("; ")}`,
+    `unless you will go back to it: ${commands.join("; ")}`,
   );
 }
 
@@ -84,7 +84,7 @@ export function checkSetup({ failedSetup }: MachineFacts): Finding {
   return problem(
     check,
     failedSetup.map(({ item, detail }) => `${item}: ${detail ?? "failed"}`).join("; "),
-    "remove the cause; the broker tries again every ten seconds, and cocoon-net status shows how it went",
+    "remove the cause; the broker tries again every ten seconds, and cocoon-net status shows the result",
   );
 }
 
@@ -119,7 +119,7 @@ export function checkDefaultNetwork(facts: MachineFacts, config: DoctorConfig): 
     "default network",
     `containers use ${first.network} (${first.fileName}), not cocoon-net`,
     networks.some(({ network }) => network === containerNetwork.network)
-      ? "name our network in the pod, or remove that file once nothing uses it"
+      ? "name cocoon-net's network in the pod, or remove that file once nothing uses it"
       : whatWritesConflists(facts),
   );
 }

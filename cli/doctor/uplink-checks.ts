@@ -23,7 +23,7 @@ function nicFindings({ nic, state, addresses, managers }: SecondaryNic): readonl
       problem(
         check,
         "pool.json names it, and this machine has no such link",
-        "see in the cloud whether its interface is attached; run cocoon-net init again, or for a hand-made node adopt",
+        "check in the cloud that its interface is attached; run cocoon-net init again, or for a hand-made node adopt",
         symptoms.unreachable,
       ),
     ];
@@ -64,7 +64,7 @@ export function checkGuestAgent({
     findings.push(
       warning(
         check,
-        "whether it has made a local route could not be read",
+        "its local routes could not be read",
         `apt-get install iproute2, then look for ${pool.subnet} in: ip route show table local proto 66`,
         symptoms.unreachable,
       ),

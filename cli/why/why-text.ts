@@ -70,7 +70,9 @@ export function summaryText(
   const lines = holdings
     .filter(({ ended }) => at !== undefined || ended === undefined)
     .map((one) => {
-      const where = [one.name && one.mac, one.port && `port ${one.port}`].filter(Boolean).join(", ");
+      const where = [one.name && one.mac, one.port && `port ${one.port}`]
+        .filter(Boolean)
+        .join(", ");
       return `${holderOf(one)} ${at === undefined ? "has" : "had"} ${one.ip}${when}${where && ` (${where})`}`;
     });
   if (lines.length > 0) return lines.map((line) => `${oneLine(line)}\n`).join("");
@@ -97,6 +99,10 @@ export const holdingsText = (holdings: readonly Holding[]): string =>
 /** The short form leaves the owner out where a name or MAC identifies it. */
 export function eventsText(events: readonly RecordedEvent[], now: Millis, short: boolean): string {
   const shown = (event: RecordedEvent): RecordedEvent =>
-    short && (event["name"] ?? event["mac"]) !== undefined ? { ...event, ownerText: undefined } : event;
-  return events.map((event) => `${relative(event.at, now)}: ${describeEvent(shown(event))}\n`).join("");
+    short && (event["name"] ?? event["mac"]) !== undefined
+      ? { ...event, ownerText: undefined }
+      : event;
+  return events
+    .map((event) => `${relative(event.at, now)}: ${describeEvent(shown(event))}\n`)
+    .join("");
 }

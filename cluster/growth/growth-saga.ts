@@ -159,5 +159,5 @@ const unlike = (blocks: readonly Prefix[], how: string): BrokerError =>
   new BrokerError(
     "cloud-unavailable",
     `the cloud says that ${blocks.map(formatPrefix).join(" ")} ${how} on this machine`,
-    { hint: "this is tried again by itself; see who else changes the machine's alias ranges" },
+    { hint: "the broker retries; find out what else changes the machine's alias ranges" },
   );

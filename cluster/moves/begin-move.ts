@@ -53,7 +53,7 @@ export async function beginMove(
   if (outcome.made) return;
   // A node took its next step in this moment, or is gone.
   if (tries > 1) return beginMove(central, hands, order, signal, tries - 1);
-  throw new BrokerError("stale-call", `${ip} or ${to} changed again and again meanwhile`, {
+  throw new BrokerError("stale-call", `${ip} or ${to} kept changing during the command`, {
     hint: "run the same command again",
   });
 }
@@ -75,7 +75,7 @@ async function checkCloud(
     );
   const { room = 1 } = await hands.look(singleOn(ip, to), signal);
   if (room > 0) return;
-  throw new BrokerError("cloud-limit", `the interface of ${to.node} has no place for ${ip}`, {
+  throw new BrokerError("cloud-limit", `the interface of ${to.node} has no room for ${ip}`, {
     hint: "choose another node, or move an address away from that one first",
   });
 }
@@ -95,7 +95,7 @@ function refusal(refused: MoveRefusal, ip: Ip, to: string, seen: SeenAddress): B
       return unsupported(ip, seen);
     case "source-silent":
       return new BrokerError("not-ready", `${from} is silent and may still serve ${ip}`, {
-        hint: "start it again; or when its machine is off for good: cocoon-net node forget",
+        hint: "start it again; if its machine is permanently off: cocoon-net node forget",
       });
     case "target-silent":
       return new BrokerError("not-ready", `${to} is silent, so it cannot take ${ip}`, {
@@ -108,7 +108,7 @@ function refusal(refused: MoveRefusal, ip: Ip, to: string, seen: SeenAddress): B
     case "under-way": {
       const aim = seen.move?.to.node;
       return new BrokerError("object-in-use", `${ip} is on its way to ${aim}`, {
-        hint: `--to ${aim} goes on with that, --to ${seen.move?.from.node} takes it back`,
+        hint: `--to ${aim} finishes the move, and --to ${seen.move?.from.node} undoes it`,
       });
     }
     default:

@@ -52,7 +52,7 @@ export async function finishMove(options: MoveOptions, order: MoveOrder): Promis
         "cloud-conflict",
         `the cloud does not keep ${order.ip} on its machine`,
         {
-          hint: "see who else changes the machine's alias ranges, then run the same command again",
+          hint: "find out what else changes the machine's alias ranges, then run the same command again",
         },
       );
     }
@@ -133,7 +133,7 @@ async function callOff(
 
 function requireArrival({ ip, to }: MoveOrder, { from }: SeenAddress): void {
   if (from?.node === to) return;
-  throw new BrokerError("stale-call", `${ip} is ${from?.node ?? "nobody"}'s by now`, {
+  throw new BrokerError("stale-call", `${ip} now belongs to ${from?.node ?? "no node"}`, {
     hint: "another command moved it, or its node was forgotten: check with cocoon-net why --cluster",
   });
 }
@@ -149,11 +149,15 @@ async function giveUp(
   if (step === "releasing") {
     const value = JSON.stringify({ ...move, to: from });
     await write(central, conditions, [{ key: central.keys.moves(ip), value }]);
-    return new BrokerError("not-ready", `${from.node} did not let go of ${ip} in two minutes`, {
+    return new BrokerError("not-ready", `${from.node} did not release ${ip} within two minutes`, {
       hint: "see its log, then run the same command again",
     });
   }
-  return new BrokerError("not-ready", `${to.node} has not taken up ${ip} within two minutes`, {
-    hint: `see its log; the same command goes on, and --to ${from.node} takes the address back`,
-  });
+  return new BrokerError(
+    "not-ready",
+    `${to.node} has not started to serve ${ip} within two minutes`,
+    {
+      hint: `see its log; run the same command to resume, or undo the move with --to ${from.node}`,
+    },
+  );
 }

@@ -111,7 +111,7 @@ export function openCloudHands(
         waiting.get(read.value.id)?.(read.value);
         return;
       }
-      end(`the cloud worker said what is no answer: ${line.slice(0, MAX_TOLD)}`);
+      end(`the cloud worker sent an invalid answer: ${line.slice(0, MAX_TOLD)}`);
       child.kill("SIGKILL");
     });
     return child;
@@ -146,7 +146,10 @@ export function openCloudHands(
     async look(about, signal) {
       const { said } = await ask("look", about, signal);
       if (said !== undefined) return said;
-      throw new BrokerError("cloud-unavailable", "the cloud worker said nothing of the machine");
+      throw new BrokerError(
+        "cloud-unavailable",
+        "the cloud worker did not report the machine's state",
+      );
     },
     async identify(platform, signal) {
       const about = { node: "", machine: { platform }, eniIDs: [], blocks: [] };

@@ -28,7 +28,7 @@ export async function freeByHand(options: FreeingByHand): Promise<void> {
     const token = await holdPlace(central, leaving, session);
     const signal = AbortSignal.any([options.signal, session.ended]);
     if (machine !== undefined)
-      await progress(`taking the addresses of ${node} away in the cloud`, async () => {
+      await progress(`detaching the addresses of ${node} in the cloud`, async () => {
         await hands.take(machine, signal);
         const { state, holds } = await hands.look(machine, signal);
         if (state === "running")
@@ -37,7 +37,7 @@ export async function freeByHand(options: FreeingByHand): Promise<void> {
           });
         if (holds.length === 0) return;
         throw new BrokerError("cloud-unavailable", `its machine still has ${holds.join(" ")}`, {
-          hint: "run the same command again: it goes on from there",
+          hint: "run the same command again to resume",
         });
       });
     if (leaving.inTransit.length > 0)

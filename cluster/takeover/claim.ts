@@ -33,7 +33,7 @@ export async function claim(
     throw new BrokerError(
       "already-running",
       `${"value" in read ? read.value.node : "another machine"} is already taking over or freeing ${node}`,
-      { hint: "cocoon-net reclaim list shows how far it is" },
+      { hint: "cocoon-net reclaim list shows the progress" },
     );
   const { record } = entries;
   const known = readNode(record?.value ?? "");
@@ -97,7 +97,7 @@ export async function holdPlace(
   if (outcome.made) return { key, is: outcome.revision };
   throw new BrokerError(
     "stale-call",
-    `${node} changed in this moment, or another machine is taking its place`,
+    `${node} has just changed, or another machine is replacing it`,
     { hint: "see cocoon-net nodes and cocoon-net reclaim list, then run this command again" },
   );
 }

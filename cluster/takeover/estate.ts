@@ -45,12 +45,12 @@ export async function readEstate(
   if (isCurrent && session !== undefined)
     throw new BrokerError("not-confirmed", `${node} is alive: it has a session in the store`, {
       hint: record.drain
-        ? `end its broker there: systemctl disable --now cocoon-net`
+        ? `stop its broker there: systemctl disable --now cocoon-net`
         : `power it off; or run cocoon-net node drain ${node} and stop its broker`,
     });
   if (begun !== undefined && begun.heir === "" && begun.step !== "fencing")
-    throw new BrokerError("not-confirmed", `what ${node} had is being freed already`, {
-      hint: "set this machine up by cocoon-net init; cocoon-net reclaim list shows how far it is",
+    throw new BrokerError("not-confirmed", `the addresses of ${node} are already being freed`, {
+      hint: "set this machine up with cocoon-net init; cocoon-net reclaim list shows the progress",
     });
   const { machine = {}, eniIDs = [], fence = 0 } = begun ?? record ?? {};
   const place = await readPlace(central, {

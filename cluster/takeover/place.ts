@@ -66,7 +66,7 @@ export async function readPlace(
   const own = whole.find(({ prefix }) => formatPrefix(prefix) === first) ?? whole[0];
   if (own === undefined)
     throw new BrokerError("unknown-lease", `node ${node} has no subnet that could be taken over`, {
-      hint: "cocoon-net nodes lists those that have one; a new subnet comes by cocoon-net init",
+      hint: "cocoon-net nodes lists those that have one; cocoon-net init obtains a new subnet",
     });
   const subnet = own.prefix;
   const further = held.filter((block) => block !== own);

@@ -94,7 +94,7 @@ export async function takeAway(options: TakingAway): Promise<TakenAway> {
       case "fence":
       case "disinherit":
       case "free":
-        throw new BrokerError("internal", `to ${action} is no step of an heir's`);
+        throw new BrokerError("internal", `a takeover has no step ${action}`);
       default:
         return action satisfies never;
     }
@@ -141,6 +141,10 @@ const deadMachine = ({ node, saga }: Estate): NodeMachine => ({
 });
 
 const running = (node: string): BrokerError =>
-  new BrokerError("not-confirmed", `${node} runs, says its cloud: nothing was taken from it`, {
-    hint: `power it off; or run cocoon-net node drain ${node} and stop its broker`,
-  });
+  new BrokerError(
+    "not-confirmed",
+    `the cloud reports that ${node} is running: nothing was taken from it`,
+    {
+      hint: `power it off; or run cocoon-net node drain ${node} and stop its broker`,
+    },
+  );

@@ -43,9 +43,9 @@ export function conflictOf(
 ): string | undefined {
   const nodes = [...new Set(around.map(({ node }) => node))];
   if (nodes.length > 1)
-    return `it lies in the blocks of ${nodes.join(" and ")}: each may give it away`;
+    return `it lies in the blocks of ${nodes.join(" and ")}: each may allocate it`;
   const [block] = around;
-  if (block === undefined) return `${holder.node} has it, but it lies in nobody's block`;
+  if (block === undefined) return `${holder.node} has it, but it lies in no node's block`;
   if (block.node !== holder.node)
     return `${holder.node} has it, but it lies in ${formatPrefix(block.prefix)} of ${block.node}`;
   if (around.some(({ epoch }) => epoch === holder.epoch)) return undefined;

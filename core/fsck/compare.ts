@@ -101,7 +101,7 @@ function kernel({ pool, leases, routes, neighbours }: Survey): Difference[] {
       );
   }
   for (const ip of standing)
-    differences.push(about("route-unowned", ip, "a route of ours leads to it"));
+    differences.push(about("route-unowned", ip, "a route of cocoon-net leads to it"));
   for (const [ip, mac] of macs)
     if (isOfPool(pool, ip))
       differences.push(about("neighbour-unowned", ip, `the kernel has ${mac}`));
@@ -161,7 +161,7 @@ function spool({ spool: { waiting, rejected, stale } }: Survey): Difference[] {
     names.map((name) => ({ kind, about: name, detail }));
   return [
     ...of("spool-waiting", waiting, "lies in the spool"),
-    ...of("spool-rejected", rejected, "was set aside"),
+    ...of("spool-rejected", rejected, "was moved to .rejected"),
     ...of("spool-unfinished", stale, "was never finished"),
   ];
 }

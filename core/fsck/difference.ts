@@ -14,7 +14,7 @@ export const differenceKinds = {
     mending: "the route is added",
   },
   "route-unowned": {
-    meaning: "packets for an address that nobody holds go to the bridge",
+    meaning: "packets for an address without a lease go to the bridge",
     mending: "the route is deleted",
   },
   "neighbour-differs": {
@@ -31,7 +31,7 @@ export const differenceKinds = {
   },
   "address-unrecorded": {
     meaning:
-      "a running process behind our bridge has an address of the pool that the ledger calls free: it could be given twice",
+      "a running process behind our bridge has an address of the pool that the ledger calls free: it could be allocated twice",
     mending: "the address is recorded, and is not allocated while it is in use",
   },
   "address-doubled": {
@@ -50,8 +50,8 @@ export const differenceKinds = {
   },
   "mirror-differs": {
     meaning:
-      "leases.json does not show the leases: the Go version, put back in place, would give addresses twice",
-    mending: "the file is written anew",
+      "leases.json does not show the leases: after a switch back, the Go version would allocate addresses twice",
+    mending: "the file is rewritten",
   },
   "spool-waiting": {
     meaning: "a release in the spool has not been applied",

@@ -196,7 +196,7 @@ function memberOf(subnet: Prefix, ip: Ip): bigint {
     "invalid-config",
     `pool address ${ip} is not in the node's subnet ${formatPrefix(subnet)}`,
     {
-      hint: "correct ips or subnet in pool.json, or write it anew with cocoon-net adopt",
+      hint: "correct ips or subnet in pool.json, or recreate it with cocoon-net adopt",
     },
   );
 }

@@ -100,7 +100,7 @@ export const staysInSubnet = (what: string): Error =>
   failure(
     "unsupported",
     `${what} cannot move by itself on Volcengine: the VPC drops what an interface sends from outside its own subnet`,
-    "a node's subnet can only move as a whole, to a machine that takes the node's place",
+    "a node's subnet can only move as a whole, to a machine that replaces the node",
   );
 
 /** A subnet that was made by hand stays: whoever gets its block uses it. One of ours may have the tags of a node before this one. */

@@ -26,7 +26,7 @@ export function refuseShared(
     throw conflict(
       `subnet ${subnetID} ${cidr} is used by ${elsewhere.instance} (${elsewhere.id} ${elsewhere.name})`,
       isOurs(elsewhere)
-        ? `if the node name is used twice, ${hint} and a name; if this instance takes the place of that one, detach its interfaces there, or wait until it is gone`
+        ? `if the node name is used twice, ${hint} and a name; if this instance replaces that one, detach its interfaces there, or wait until it is gone`
         : hint,
     );
   const first = inside.filter(isOurs).toSorted(byAge)[0];
@@ -34,7 +34,7 @@ export function refuseShared(
   if (rival !== undefined)
     throw conflict(
       `subnet ${subnetID} ${cidr} was taken by node ${rival.tags.get(NODE_TAG)} first (${rival.id} ${rival.name})`,
-      `${first === undefined ? "" : "run cocoon-net teardown here, and "}${hint}; if that node is gone for good, delete its interfaces`,
+      `${first === undefined ? "" : "run cocoon-net teardown here, and "}${hint}; if that node is permanently gone, delete its interfaces`,
     );
 }
 

@@ -5,7 +5,10 @@ import type { PageProblem, Usage } from "#web/view.ts";
 export const NEARLY_FULL_PERCENT = 90;
 const MAX_NAMED = 3;
 
-export function problemsOf(nodes: readonly Usage[], pools: readonly Usage[]): readonly PageProblem[] {
+export function problemsOf(
+  nodes: readonly Usage[],
+  pools: readonly Usage[],
+): readonly PageProblem[] {
   const down = nodes.filter(({ severity }) => severity === "problem");
   const groups = [
     {
@@ -32,7 +35,10 @@ export function problemsOf(nodes: readonly Usage[], pools: readonly Usage[]): re
     .filter(({ rows }) => rows.length > 0)
     .map(({ rows, kind = "Node", state, severity, next }) => ({
       severity,
-      what: rows.length === 1 ? `${kind} ${rows[0]?.name} is ${state}` : `${rows.length} ${kind.toLowerCase()}s are ${state}`,
+      what:
+        rows.length === 1
+          ? `${kind} ${rows[0]?.name} is ${state}`
+          : `${rows.length} ${kind.toLowerCase()}s are ${state}`,
       why: describe(rows),
       next,
     }));
@@ -42,6 +48,12 @@ function describe(rows: readonly Usage[]): string {
   const named = rows
     .toSorted((one, other) => other.percent - one.percent)
     .slice(0, MAX_NAMED)
-    .map(({ name, status, used }) => `${name}${status === "Ready" ? "" : ` (${status})`} uses ${used} addresses`);
-  return [...named, ...(rows.length > MAX_NAMED ? [`and ${rows.length - MAX_NAMED} more`] : [])].join("; ");
+    .map(
+      ({ name, status, used }) =>
+        `${name}${status === "Ready" ? "" : ` (${status})`} uses ${used} addresses`,
+    );
+  return [
+    ...named,
+    ...(rows.length > MAX_NAMED ? [`and ${rows.length - MAX_NAMED} more`] : []),
+  ].join("; ");
 }

@@ -106,7 +106,8 @@ function usageOf({ node, status, blocks, record, isAlive }: SeenNode): Usage {
     percent,
     used: `${used} of ${size}`,
     depth: 0,
-    severity: !HEALTHY.includes(status) || closed !== "" ? "problem" : isFull ? "warning" : undefined,
+    severity:
+      !HEALTHY.includes(status) || closed !== "" ? "problem" : isFull ? "warning" : undefined,
     silentSince: isAlive === true ? undefined : Date.parse(record?.lastSeen ?? "") || undefined,
   };
 }

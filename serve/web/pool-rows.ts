@@ -8,7 +8,9 @@ import { NEARLY_FULL_PERCENT } from "./cluster-problems.ts";
 
 export function poolRows(objects: Pick<Objects, "list">): readonly Usage[] {
   // The cluster has a pool for each node, and would push the others out of the table.
-  const items = objects.list("pools").items.toSorted((one, other) => Number(isOfCluster(one)) - Number(isOfCluster(other)));
+  const items = objects
+    .list("pools")
+    .items.toSorted((one, other) => Number(isOfCluster(one)) - Number(isOfCluster(other)));
   const keys = new Set(items.map(keyOf));
   const children = Map.groupBy(items, ({ from, project, object }) => {
     const parent = from ?? keyOf(poolAt(project, object.spec.parentPoolRef?.name ?? ""));
@@ -23,7 +25,11 @@ export function poolRows(objects: Pick<Objects, "list">): readonly Usage[] {
 }
 
 function rowOf(pool: Item<"pools">, depth: number): Usage {
-  const { project, name, object: { spec, status } } = pool;
+  const {
+    project,
+    name,
+    object: { spec, status },
+  } = pool;
   // A full node is reported once, as a node.
   const isOfNode = isOfCluster(pool) && name !== CLUSTER_POOL;
   const { allocated, total } = status.exactCapacity ?? status.capacity;

@@ -60,14 +60,14 @@ const all: readonly [BusinessEvent, level: string, text: string][] = [
   [
     { event: "cooling.shortened", ip: address, pool: "node" },
     "warn",
-    "nothing else was free in node",
+    "no other address was free in pool node",
   ],
   [
     { event: "cooling.requested", ip: address, pool: "node", owner: guest, last: "nobody" },
     "info",
     "guest 52:54:00:00:00:07 asked for it, last held by nobody",
   ],
-  [{ event: "pool.exhausted", pool: "node" }, "warn", "no address is free in node"],
+  [{ event: "pool.exhausted", pool: "node" }, "warn", "no address is free in pool node"],
   [
     { event: "attachment.refused", reason: "stale-call", containerId: "web-1" },
     "warn",

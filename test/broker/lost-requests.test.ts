@@ -7,7 +7,7 @@ import { SECOND } from "#core/time.ts";
 import { manualTimer } from "#test/kit/manual-timer.ts";
 
 const LOST =
-  "DHCP requests reach cni0 and not the broker: no rule of a firewall was found that drops them";
+  "DHCP requests reach cni0 and not the broker: no firewall rule that drops them was found";
 
 /** Plays what arrives and what is received between two looks; answers with the warnings after each. */
 async function warningsAfter(

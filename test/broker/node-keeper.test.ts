@@ -168,7 +168,7 @@ it("warns of somebody else's bridge until that has gone", async () => {
   ports.links.observe = async () => ours.map((link) => ({ ...link, kind: "dummy" }));
   void keeper.run(stop.signal);
   await vi.advanceTimersByTimeAsync(CHECK_PERIOD);
-  expect(health.warnings()).toEqual([expect.stringContaining("belongs to someone else")]);
+  expect(health.warnings()).toEqual([expect.stringContaining("belongs to another program")]);
   ports.links.observe = async () => ours;
   await vi.advanceTimersByTimeAsync(CHECK_PERIOD);
   expect(health.warnings()).toEqual([]);

@@ -237,7 +237,7 @@ test("the Go version's guests are nobody unknown, though they are seen on the no
   const { ledger, guests } = await machine.start();
   expect(ledger.lease(known)).toMatchObject({ owner: { kind: "guest", mac: mac(4) } });
   expect(machine.health.warnings()).toEqual([
-    "in use without a record, and given to nobody: 10.9.0.5",
+    "in use without a record, so not allocated: 10.9.0.5",
   ]);
   // One commit: whoever dies between the two would find a ledger that looks whole.
   expect(machine.commits[0]?.filter(({ op }) => op === "put").length).toBeGreaterThan(2);

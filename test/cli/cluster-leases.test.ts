@@ -36,7 +36,7 @@ test("leases --cluster lists them, and names those that are not where they belon
 `);
   expect(err).toContain("/cocoon-net/pool/10.1.10.6 is invalid");
   expect(err).toContain(
-    "conflict: 10.1.100.77: b has it, but it lies in 10.1.100.0/23 of a\nconflict: 10.1.200.1: b has it, but it lies in nobody's block\n",
+    "conflict: 10.1.100.77: b has it, but it lies in 10.1.100.0/23 of a\nconflict: 10.1.200.1: b has it, but it lies in no node's block\n",
   );
   expect((await run("leases --node a --state leased -o json")).out).toContain('"10.1.101.1"');
   const ips = async (line: string) => (await run(line)).out.match(/^10\S+/gm);

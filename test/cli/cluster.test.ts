@@ -57,7 +57,7 @@ describe("cluster init", () => {
 
   test.each([
     ["cluster init", "no range is given"],
-    ["cluster init --parent 10.1.0.7/16", "is no range"],
+    ["cluster init --parent 10.1.0.7/16", "is not a range"],
     ["cluster init --parent 10.1.0.0/16 --prefix-length 31", "not from 8 to 30"],
     ["cluster init --parent 10.1.0.0/26", "smaller than a node's block"],
     ["cluster init --parent fd00::/48", "is IPv6"],
@@ -129,8 +129,8 @@ n3    Replaced  10.1.103.0/24  -          -    -        -        1      -
 n3    Ready     10.1.104.0/24  0 of 253   -    -        now      2      -
 n10   Ready     10.1.110.0/24  17 of 253  2 s  1.2.3    now      1      -
 `);
-    expect(err).toBe(`warning: /cocoon-net/nodes/n4 is invalid and was skipped: it is no JSON
-warning: /cocoon-net/cidrs/nowhere is invalid and was skipped: it is no block's name
+    expect(err).toBe(`warning: /cocoon-net/nodes/n4 is invalid and was skipped: it is not JSON
+warning: /cocoon-net/cidrs/nowhere is invalid and was skipped: its key is not a block
 `);
   });
 
@@ -149,7 +149,7 @@ warning: /cocoon-net/cidrs/nowhere is invalid and was skipped: it is no block's 
     expect((await run("node forget a --dry-run")).out).toBe(`dry run: nothing is changed\n${plan}`);
     const unasked = await run("node forget a");
     expect(unasked).toMatchObject({ code: 5, out: plan });
-    expect(unasked.err).toContain("Is the machine a powered off, for good? [y/N]");
+    expect(unasked.err).toContain("Is the machine a permanently off? [y/N]");
     expect(await valueOf("subnets/a")).toBe("10.1.100.0/24");
     expect(await run("node forget a", "y")).toMatchObject({ code: 0, out: plan });
     const { entries } = await cluster.central.store.range("/cocoon-net/", { limit: 1_000 });
@@ -228,7 +228,7 @@ describe("store check", () => {
     await cluster.put("/cocoon-net/nodes/a", "nonsense");
     expect(await run("store check")).toMatchObject({
       code: 7,
-      out: expect.stringContaining("1 entries make no sense: /cocoon-net/nodes/a (it is no JSON)"),
+      out: expect.stringContaining("1 entries are invalid: /cocoon-net/nodes/a (it is not JSON)"),
     });
   });
 

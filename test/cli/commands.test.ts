@@ -69,7 +69,7 @@ node  10.88.100.0/24  10.88.100.1  253   250   2       0        1        0
     expect(await dry(lease.ip, "--force")).toMatch(/sequence 7 → quarantined/);
     expect(await dry(lease.ip, "--sequence", "6")).toContain("its sequence number is not 6");
     expect(await dry(guest.ip)).toMatch(/^dry run.*\n.* leased, held by .* → cooling\n$/);
-    expect(await dry("10.88.100.9")).toBe(`${first}10.88.100.9: nobody holds it\n`);
+    expect(await dry("10.88.100.9")).toBe(`${first}10.88.100.9: it has no lease\n`);
     const wet = await runCommand(["leases", "--forget", lease.ip, "--socket", broker.socket]);
     expect(wet.out).toBe(`${lease.ip} released; it was held by ${lease.owner}\n`);
     const unknown = await runCommand([

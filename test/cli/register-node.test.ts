@@ -65,7 +65,7 @@ test("a node that is to end while it waits has no pool", async () => {
 });
 
 test.each([
-  [{ platform: "gke" }, "not for platform gke"],
+  [{ platform: "gke" }, "does not work on platform gke"],
   [{ store: undefined }, "no central store is named"],
 ])("settings that make no sense end it: %o", async (flags, why) => {
   await using node = await machine(flags);

@@ -74,7 +74,7 @@ test("with real brokers, an etcd and a GKE that keeps its own books", async () =
       .toMatchObject({ code: 5, stderr: expect.stringContaining(why) });
   await isRefused("node-1 is alive");
   await broker.kill();
-  await isRefused("node-1 runs, says its cloud");
+  await isRefused("the cloud reports that node-1 is running");
   await site.powerOff(1);
   const done = await next.cocoonNet(...takeOver);
   expect(done).toContain(`detach ${subnet} `);

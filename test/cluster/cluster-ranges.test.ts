@@ -74,8 +74,8 @@ test("an address is where it belongs, or it is said why not", () => {
   expect(conflict("10.1.0.9", "a")).toContain("epoch 1 of a, its block of epoch 2");
   expect(conflict("10.1.0.9", "b")).toBe("b has it, but it lies in 10.1.0.0/24 of a");
   expect(conflict("10.1.1.200", "b")).toContain("blocks of b and c");
-  expect(conflict("10.2.0.1", "b")).toContain("nobody's block");
-  expect(conflict("fd00::1", "b")).toContain("nobody's block");
+  expect(conflict("10.2.0.1", "b")).toContain("no node's block");
+  expect(conflict("fd00::1", "b")).toContain("no node's block");
 });
 
 test("overlaps are found wherever they stand", () => {

@@ -17,7 +17,7 @@ test("a read of a store whose servers refuse connections says so, with their nam
   await expect(impatient({ ...cluster, store, servers }).store.get([])).rejects.toMatchObject({
     code: "store-unavailable",
     message: expect.stringContaining(
-      `nobody answers at ${servers.join(", ")}: connect ECONNREFUSED`,
+      `no store answers at ${servers.join(", ")}: connect ECONNREFUSED`,
     ),
   });
 });

@@ -165,7 +165,7 @@ test("each address that the store has otherwise is told of once; what it was not
     `leased by container container-${address} eth0 (pods) on one (epoch 1)`;
   const told = [
     { ip: "10.1.7.5", stored: "free", ledger: leased("10.1.7.5") },
-    { ip: "10.1.7.6", stored: "an entry that makes no sense", ledger: leased("10.1.7.6") },
+    { ip: "10.1.7.6", stored: "an invalid entry", ledger: leased("10.1.7.6") },
     {
       ip: "10.1.7.7",
       stored: `leased by ${other.holder} on two (epoch 3)`,

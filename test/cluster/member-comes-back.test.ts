@@ -120,7 +120,7 @@ test("one that is being given up gives nothing new away until that is called off
   expect(fence.closed()).toBe(undefined);
   node.mend();
   await waitFor(() => fence.closed(), { what: "it to hear of it" });
-  expect(fence.closed()).toContain("taking its subnet back");
+  expect(fence.closed()).toContain("is reclaiming the subnet");
   await put(store, key, JSON.stringify({ ...record, status: "Ready" }));
   await node.member(2);
   expect(fence.closed()).toBe(undefined);
@@ -133,7 +133,7 @@ test("a session's key that somebody deleted is made anew, a record that makes no
   const changes = [{ key: keys.sessions("one") }, { key: keys.nodes("one"), value: "{" }];
   await store.transaction({ id: "by hand", conditions: [], changes });
   node.lease("10.1.7.5");
-  const named = /nodes\/one makes no sense/;
+  const named = /nodes\/one is invalid/;
   await waitFor(() => node.troubles.some((one) => named.test(one)), { what: "its complaint" });
   await store.transaction({ id: "mended", conditions: [], changes: [{ key: keys.nodes("one") }] });
   expect(await node.member(2)).toMatchObject({ epoch, subnet });

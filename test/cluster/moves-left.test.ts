@@ -112,7 +112,7 @@ test("a node that lets nothing go for two minutes keeps it, also when it could l
   const now = () => minutes++ * MINUTE;
   await expect(world.move(ADDRESS, TWO, world.hands, { now })).rejects.toMatchObject({
     code: "not-ready",
-    message: expect.stringContaining("did not let go"),
+    message: expect.stringContaining("did not release"),
   });
   one?.lockPool(false);
   const moves = async () => (await world.store.get([world.keys.moves(ADDRESS)]))[0];

@@ -99,12 +99,12 @@ test("what somebody wrote by hand and makes no sense is named, and nothing is wr
   const put = (key: string, value: string) =>
     store.transaction({ id: `${key}${value}`, conditions: [], changes: [{ key, value }] });
   await put(keys.nodes("one"), "{");
-  await expect(join(cluster, "one")).rejects.toThrow("/cocoon-net/nodes/one makes no sense");
+  await expect(join(cluster, "one")).rejects.toThrow("/cocoon-net/nodes/one is invalid");
   // A block that nobody can read is somebody's.
   await put(`${keys.blocks()}0a010000-16`, "?");
   await expect(join(cluster, "two")).rejects.toMatchObject({ code: "pool-exhausted" });
   await put(keys.config, "{}");
-  await expect(join(cluster, "two")).rejects.toThrow("/cocoon-net/config makes no sense");
+  await expect(join(cluster, "two")).rejects.toThrow("/cocoon-net/config is invalid");
 });
 
 test("without a cluster nobody registers", async () => {

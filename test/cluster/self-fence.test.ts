@@ -54,7 +54,7 @@ test("it stops so long after it was heard of, and before anybody else may count 
   now = 1_600 * SECOND - 1;
   expect(fence.closed()).toBe(undefined);
   now += 1;
-  expect(fence.closed()).toMatch(/has not heard of this node for 600 s/);
+  expect(fence.closed()).toMatch(/has had no heartbeat from this node for 600 s/);
   expect(1_000 + fencedAfter(600)).toBeGreaterThan(now / SECOND);
   fence.joined(() => now);
   expect(fence.closed()).toBe(undefined);

@@ -44,7 +44,7 @@ test.each([
     expect(await node.lease(guestIp)).toMatchObject({ owner: `guest ${MAC}` });
     // Whoever came while the copy was made is in it or is found in use.
     expect(await node.lease(addressOf(later))).toMatchObject({ state: "leased" });
-    expect((await node.status()).ledger.detail).toContain("a copy of 20");
+    expect((await node.status()).ledger.detail).toContain("the backup of 20");
     expect(await node.cocoonNet("fsck")).toContain("nothing differs");
     await client.renew();
     expect(await client.address()).toBe(guestIp);

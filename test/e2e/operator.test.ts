@@ -221,9 +221,9 @@ test("without root every command says so in the same words", async () => {
 
 test("a broker whose socket is missing is not taken for another DHCP server", async () => {
   for (const command of ["status", "doctor"])
-    expect((await node.tryCocoonNet(command, "--socket", join(node.folder, "none"))).stdout).toContain(
-      `cocoon-net runs (process ${node.broker.pid()})`,
-    );
+    expect(
+      (await node.tryCocoonNet(command, "--socket", join(node.folder, "none"))).stdout,
+    ).toContain(`cocoon-net runs (process ${node.broker.pid()})`);
 });
 
 test("the answers outlast the broker, and doctor fails while it is down", async () => {

@@ -101,7 +101,13 @@ test("a port that invents MACs is one refused client, and refusals expire", () =
 });
 
 test("an offer that is not requested becomes a problem after five seconds, once for each port", () => {
-  const offers = [1, 2].map((number) => ({ ip: ip(`10.0.0.${number}`), pool: "node", mac: client(number), since: 0, until: MINUTE }));
+  const offers = [1, 2].map((number) => ({
+    ip: ip(`10.0.0.${number}`),
+    pool: "node",
+    mac: client(number),
+    since: 0,
+    until: MINUTE,
+  }));
   const listedAt = (now: number) => unacceptedOffers(offers, () => "tap1", now);
   expect([listedAt(4_000), listedAt(MINUTE)]).toEqual([[], []]);
   expect(listedAt(5_000)).toMatchObject([{ code: "offer-unaccepted", port: "tap1" }]);

@@ -73,7 +73,7 @@ describe.each(EXECUTABLES)("%s", (_, executable) => {
     );
   });
 
-  test("a socket that nobody listens on", async () => {
+  test("a socket that no process listens on", async () => {
     using folder = temporaryFolder();
     const file = `${folder.path}/broker.sock`;
     const server = createServer();
@@ -87,7 +87,7 @@ describe.each(EXECUTABLES)("%s", (_, executable) => {
     });
     expect(JSON.parse(finished.stdout)).toMatchObject({
       code: 11,
-      details: expect.stringContaining("nobody listens on the socket"),
+      details: expect.stringContaining("no process listens on the socket"),
     });
   });
 

@@ -116,7 +116,7 @@ test.each([
   ["what the cloud says of the node", journal({ node: { instance: "i".repeat(1_025) } })],
   ["a reason", journal({ degraded: ["w".repeat(1_025)] })],
 ])("%s that is too long to be read again is not written", (_what, provisioning) => {
-  expect(() => withProvisioning(pool, provisioning)).toThrow("could not be read again");
+  expect(() => withProvisioning(pool, provisioning)).toThrow("would be unreadable");
 });
 
 test("reasons are cut to what can be held", () => {

@@ -57,5 +57,5 @@ test("a file that another one has made and locked meanwhile is that one's", () =
 
 test("a file that is taken away again and again ends the tries", () => {
   between.push(...Array.from({ length: 100 }, () => () => rmSync(path)));
-  expect(() => takeInstanceLock(path)).toThrow("again and again");
+  expect(() => takeInstanceLock(path)).toThrow("keeps being removed");
 });

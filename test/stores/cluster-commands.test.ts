@@ -65,10 +65,10 @@ describe.concurrent.each([
     await kill();
     const [away, why] = await Promise.all([run("nodes"), run("store check")]);
     expect([away.code, away.out]).toEqual([1, ""]);
-    expect(away.err).toMatch(/nobody answers at 127.0.0.1:\d+.*\nnext: ./);
+    expect(away.err).toMatch(/no store answers at 127.0.0.1:\d+.*\nnext: ./);
     expect(why).toMatchObject({
       code: 7,
-      out: expect.stringMatching(/^problem +answer: nobody answers at .*\n +remedy: ./),
+      out: expect.stringMatching(/^problem +answer: no store answers at .*\n +remedy: ./),
     });
   });
 });

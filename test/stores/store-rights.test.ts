@@ -20,7 +20,7 @@ async function expectReader(address: string): Promise<void> {
     expect([line, await run(line)]).toMatchObject([line, { code: 0, err: "" }]);
   const { code, err } = await run("cluster edit --platform gke");
   expect([code, err]).toEqual([1, expect.stringContaining("next: ")]);
-  expect((await run("store check")).out).toContain("no change is taken");
+  expect((await run("store check")).out).toContain("writes are refused");
 }
 
 test.concurrent("etcd", async () => {

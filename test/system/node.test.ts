@@ -65,7 +65,7 @@ describe("an existing bridge", () => {
     await expect(applyNode(network, node.ports)).rejects.toMatchObject({
       code: "foreign-bridge",
       message:
-        "the bridge cni0 belongs to someone else: addresses 10.244.0.1/24; ports vethflannel",
+        "the bridge cni0 belongs to another program: addresses 10.244.0.1/24; ports vethflannel",
       hint: expect.stringContaining("--bridge"),
     });
     expect(snapshot()).toEqual(before);

@@ -98,5 +98,5 @@ test("nobody waits for a systemd that does not read", async () => {
   for (let message = 0; message < MORE_THAN_A_QUEUE; message++) notifier.status(`${message}`);
   notifier.close();
   socketCalls.close(socket);
-  expect(faults).toEqual([`systemd cannot be told on ${path}: EAGAIN`]);
+  expect(faults).toEqual([`cannot notify systemd on ${path}: EAGAIN`]);
 });

@@ -34,7 +34,8 @@ export function AddressMaps({
       <ul class="legend">
         {KINDS.filter((kind) => kind in counts).map((kind) => (
           <li key={kind}>
-            <i class={`cell ${kind}`} /> <b>{counts[kind]}</b> {countedName(kind, counts[kind] ?? 0)}
+            <i class={`cell ${kind}`} /> <b>{counts[kind]}</b>{" "}
+            {countedName(kind, counts[kind] ?? 0)}
           </li>
         ))}
       </ul>

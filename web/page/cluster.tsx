@@ -16,7 +16,8 @@ interface ClusterProps {
 
 export function Cluster({ nodes, pools, query, select, children }: ClusterProps): VNode {
   const urgent = nodes.toSorted(
-    (a, b) => Number(b.severity === "problem") - Number(a.severity === "problem") || b.percent - a.percent,
+    (a, b) =>
+      Number(b.severity === "problem") - Number(a.severity === "problem") || b.percent - a.percent,
   );
   const selected = nodes.findLast(({ name }) => name === query.node);
   return (
@@ -24,7 +25,10 @@ export function Cluster({ nodes, pools, query, select, children }: ClusterProps)
       {nodes.length > 0 && (
         <section class={selected ? "card map" : "card"}>
           <h2>Nodes and their use</h2>
-          <p class="quiet">Each tile is a node, filled as far as its addresses are in use. A striped node is not ready.</p>
+          <p class="quiet">
+            Each tile is a node, filled as far as its addresses are in use. A striped node is not
+            ready.
+          </p>
           <div class="tiles" aria-hidden="true">
             {nodes.map(({ name, status, percent, used, severity }, index) => (
               <i

@@ -2,18 +2,22 @@
 
 import type { VNode } from "preact";
 
-export function Facts({ facts }: { readonly facts: Readonly<Record<string, string | undefined>> }): VNode {
+export function Facts({
+  facts,
+}: {
+  readonly facts: Readonly<Record<string, string | undefined>>;
+}): VNode {
   return (
-        <dl>
-          {Object.entries(facts).map(
-            ([term, text]) =>
-              text && (
-                <>
-                  <dt>{term}</dt>
-                  <dd>{text}</dd>
-                </>
-              ),
-          )}
-        </dl>
+    <dl>
+      {Object.entries(facts).map(
+        ([term, text]) =>
+          text && (
+            <>
+              <dt>{term}</dt>
+              <dd>{text}</dd>
+            </>
+          ),
+      )}
+    </dl>
   );
 }

@@ -96,7 +96,7 @@ export function Details({
       {ip === "" ? (
         <p class="quiet">Select an address in the map or the table.</p>
       ) : (
-<Facts facts={facts} />
+        <Facts facts={facts} />
       )}
       {earlier.length > 0 && <h3>Past leases</h3>}
       <ol>

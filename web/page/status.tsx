@@ -9,7 +9,12 @@ import { timeText } from "./words.ts";
 /** More problems than these would push the map off the screen. */
 const SHOWN = 3;
 
-export function Health({ view, state, reason, find }: Connection & { readonly find: string }): VNode {
+export function Health({
+  view,
+  state,
+  reason,
+  find,
+}: Connection & { readonly find: string }): VNode {
   if (state === "lost")
     return (
       <section class="health problem" role="alert">
@@ -24,7 +29,8 @@ export function Health({ view, state, reason, find }: Connection & { readonly fi
   const worst = problems.find(({ severity }) => severity === "problem") ?? problems[0];
   const attention = problems.length === 1 ? "1 thing needs" : `${problems.length} things need`;
   const word = find.trim().toLowerCase();
-  const isFound = ({ what, why }: PageProblem): number => Number(`${what} ${why}`.toLowerCase().includes(word));
+  const isFound = ({ what, why }: PageProblem): number =>
+    Number(`${what} ${why}`.toLowerCase().includes(word));
   const sorted = problems.toSorted((one, other) => isFound(other) - isFound(one));
   return (
     <section class={`health ${worst?.severity ?? "well"}`}>
@@ -66,7 +72,11 @@ function Problems({ problems }: { readonly problems: readonly PageProblem[] }): 
 
 /** A step is a command or a sentence. */
 const Step = ({ text }: { readonly text: string }): VNode =>
-  /^(cocoon-net|systemctl|journalctl|modprobe|ip|nft) /.test(text) ? <code>{text}</code> : <>{text}</>;
+  /^(cocoon-net|systemctl|journalctl|modprobe|ip|nft) /.test(text) ? (
+    <code>{text}</code>
+  ) : (
+    <>{text}</>
+  );
 
 export function SignIn({
   isWrong,

@@ -20,7 +20,9 @@ export const kindOf = (cell = ""): Kind =>
 
 /** For the legend: `3 pods`. */
 export const countedName = (kind: Kind, count: number): string =>
-  count !== 1 && ["pod", "vm", "unknown"].includes(kind) ? `${KIND_NAMES[kind]}s` : KIND_NAMES[kind];
+  count !== 1 && ["pod", "vm", "unknown"].includes(kind)
+    ? `${KIND_NAMES[kind]}s`
+    : KIND_NAMES[kind];
 
 const DATE = new Intl.DateTimeFormat(undefined, { day: "numeric", month: "short" });
 const FULL_DATE = new Intl.DateTimeFormat(undefined, { dateStyle: "medium" });

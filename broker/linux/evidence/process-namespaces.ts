@@ -140,7 +140,7 @@ function describeUnread({ unread, passedOver }: Reading): string | undefined {
     ...(unread.size > 0
       ? [`network namespaces have more addresses than are read: ${named.join(", ")}${more}`]
       : []),
-    ...(passedOver > 0 ? [`${passedOver} processes were not looked at`] : []),
+    ...(passedOver > 0 ? [`${passedOver} processes were skipped`] : []),
   ];
   return `the scan for addresses in use was incomplete: ${gaps.join("; ")}. The affected containers keep their leases. To inspect one: nsenter --net=/proc/<process>/ns/net ip address`;
 }

@@ -107,7 +107,7 @@ export function linkIndex(name: string): number {
   const index = interfaceIndex(name);
   if (index !== undefined) return index;
   throw new BrokerError("not-ready", `there is no link ${name}`, {
-    hint: "the broker makes the bridge at its start; ip link shows what is there",
+    hint: "the broker creates the bridge at start; ip link lists the links",
   });
 }
 
@@ -132,7 +132,7 @@ function checked(result: number, what: string): number {
   if (result >= 0) return result;
   const name = getSystemErrorName(-lastErrno());
   if (name === "EPERM" || name === "EACCES")
-    throw new BrokerError("permission-denied", `the kernel does not let us ${what} (${name})`, {
+    throw new BrokerError("permission-denied", `no permission to ${what} (${name})`, {
       hint: "run as root, or with CAP_NET_ADMIN, CAP_NET_RAW and CAP_NET_BIND_SERVICE",
     });
   if (name === "EADDRINUSE")

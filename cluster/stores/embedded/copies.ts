@@ -35,7 +35,7 @@ export async function copyStore(path: string, time: string): Promise<string> {
     throw new BrokerError(
       "system-failure",
       `no copy was made of ${path}: ${condition === "missing" ? "no store is there" : `it is damaged: ${detail}`}`,
-      { hint: "check the path; an earlier copy is taken in by cocoon-net store restore" },
+      { hint: "check the path; cocoon-net store restore loads an earlier backup" },
     );
   return formatCopy(kept, time);
 }
@@ -73,7 +73,7 @@ export function parseStoreCopy(bytes: Buffer, path: string): StoreCopy {
   visitChanges(bytes, from, to, (key, value) => {
     if (value !== undefined) kept.visit(key, bytes, value.start, value.end);
   });
-  if (kept.isNewer) throw newerCopy(path, "it has lines that only that one knows");
+  if (kept.isNewer) throw newerCopy(path, "it has lines that this release cannot read");
   return { time: about.time, kept };
 }
 

@@ -19,7 +19,7 @@ const LONGEST_LOOK = HOUR;
 
 const TOO_MANY = new BrokerError(
   "store-unavailable",
-  `${MAX_WAITING} others wait for the store's disk`,
+  `${MAX_WAITING} other writes wait for the store's disk`,
   { hint: "repeat it in a moment" },
 );
 

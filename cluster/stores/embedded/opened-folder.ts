@@ -12,7 +12,7 @@ import { writeFault } from "./store-fault.ts";
 
 const holder = {
   name: "another process",
-  hint: "an embedded store belongs to one process: end that one, or give this one another path",
+  hint: "an embedded store belongs to one process: stop the other process, or choose another path",
 };
 
 /** Makes the folder where there is none. `already-running` names the process that has it. */

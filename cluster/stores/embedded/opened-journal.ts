@@ -73,7 +73,7 @@ async function readKept(disk: Disk, path: string) {
   const { condition, detail = "", rest, kept } = await readLines(disk);
   if (condition === "damaged")
     throw new BrokerError("store-refused", `the store ${path} is damaged: ${detail}`, {
-      hint: "put a copy in its place, or move it away to begin with an empty one",
+      hint: "restore a backup, or move the store away to start with an empty one",
     });
   // If the disk changed the last write later, somebody has been given its revisions.
   if (condition === "torn") kept.revision += REVISIONS_OF_A_WRITE;

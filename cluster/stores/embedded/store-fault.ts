@@ -10,10 +10,10 @@ export function writeFault(thrown: unknown, path: string, isInDoubt: boolean): B
   const failed = `cannot write the store ${path}: ${asError(thrown).message}`;
   const code = thrown instanceof Error && "code" in thrown ? String(thrown.code) : "";
   const hint = NO_ROOM.includes(code)
-    ? `make room on the file system of ${path}; the store goes on by itself then`
+    ? `make room on the file system of ${path}; the store then recovers by itself`
     : NO_RIGHT.includes(code)
       ? `run as root, and mount the file system of ${path} for writing`
-      : `check the disk under ${path} (kernel log); the store goes on by itself when it can be written`;
+      : `check the disk under ${path} (kernel log); the store recovers when the disk is writable`;
   const options = { hint, cause: thrown };
   if (isInDoubt) return new BrokerError("outcome-unknown", failed, options);
   const isRefusal = [...NO_ROOM, ...NO_RIGHT].includes(code);

@@ -32,7 +32,7 @@ export function parseEtcdAddress(text: string): EtcdAddress {
   if (members.includes("@")) refuse("names a user before its hosts: write ?user=…&password-file=…");
   const prefix = path.replace(/\/$/, "") || DEFAULT_PREFIX;
   if (!PREFIX.test(prefix))
-    refuse("has a prefix of other signs than letters, digits, . _ ~ - and /");
+    refuse("has a prefix with characters other than letters, digits, . _ ~ - and /");
   const given = parametersOf(query);
   const { ca, cert, key } = given;
   if ((cert === undefined) !== (key === undefined)) refuse("needs both cert= and key=, or neither");
@@ -61,7 +61,7 @@ function loginOf(given: Given): Pick<EtcdAddress, "login"> {
 function memberOf(text: string): string {
   const { host, port = DEFAULT_PORT } = MEMBER.exec(text)?.groups ?? {};
   if (host === undefined || Number(port) < 1 || Number(port) > 65_535)
-    refuse("needs hosts of the form host:port, divided by commas");
+    refuse("needs hosts of the form host:port, separated by commas");
   return `${host}:${port}`;
 }
 

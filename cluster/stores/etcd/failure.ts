@@ -53,6 +53,6 @@ export const isServiceError = (thrown: unknown): thrown is ServiceError =>
 /** For an answer that another try would not change. */
 export const refusal = (error: ServiceError): BrokerError =>
   new BrokerError("store-refused", `etcd refused: ${error.details}`, {
-    hint: HINTS[error.code] ?? "look at etcd's own log",
+    hint: HINTS[error.code] ?? "see etcd's log",
     cause: error,
   });

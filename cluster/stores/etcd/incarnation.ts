@@ -26,8 +26,8 @@ export function createIncarnation(): Incarnation {
   const lost = (): BrokerError => {
     loss ??= new BrokerError(
       "store-refused",
-      `etcd has lost what it acknowledged up to revision ${highest}: it is a copy of an earlier time`,
-      { hint: "compare the store with what the nodes have, then restart whatever uses it" },
+      `etcd has lost what it acknowledged up to revision ${highest}: it was restored from an older backup`,
+      { hint: "compare the store with what the nodes have, then restart its clients" },
     );
     return loss;
   };

@@ -82,7 +82,7 @@ function judgeVersions(answers: readonly Status[]): Judgement {
   if (unsound.length === 0) return ok(`etcd ${versions.join(", ")}`);
   return {
     state: "problem",
-    detail: `etcd ${unsound.join(", ")} can come to differ from member to member, or is too old`,
+    detail: `etcd ${unsound.join(", ")} is too old, or has a bug that lets its members diverge`,
     remedy: "install etcd 3.6, or the newest release of 3.5 or 3.4",
   };
 }

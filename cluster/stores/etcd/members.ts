@@ -187,7 +187,7 @@ function unanswered(cause: Error | undefined, mayBeDone: boolean): BrokerError {
   const why = cause === undefined ? "" : `: ${cause.message}`;
   return mayBeDone
     ? new BrokerError("outcome-unknown", `etcd took a change and gave no answer${why}`, {
-        hint: "repeat it: it is not made twice",
+        hint: "repeat the command; the change is not applied twice",
         cause,
       })
     : new BrokerError("store-unavailable", `etcd does not answer${why}`, {

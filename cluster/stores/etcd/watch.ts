@@ -152,7 +152,7 @@ async function* framesOf(
 }
 
 function observedOf(space: Space, { type, kv }: Reply<"Event">): Observed {
-  if (kv === null) throw new BrokerError("internal", "etcd told of a change without its key");
+  if (kv === null) throw new BrokerError("internal", "etcd reported a change without its key");
   const { key, value, revision } = space.entryOf(kv);
   return type === DELETE ? { key, revision } : { key, value, revision };
 }

@@ -42,7 +42,7 @@ export async function askConfirmed(
     throw new BrokerError(
       "outcome-unknown",
       `Redis at ${connection.server} has ${String(copies)} replicas that follow, not ${replicas}`,
-      { hint: "look at its replicas, then repeat" },
+      { hint: "check its replicas, then repeat the command" },
     );
   } catch (thrown) {
     const error = toBrokerError(thrown);
@@ -51,6 +51,6 @@ export async function askConfirmed(
     if (isRefused && !isReplica) throw error;
     // The sentinels may know another master by now.
     connection[Symbol.dispose]();
-    throw isReplica ? unavailable(connection.server, "it is no master any more", error) : error;
+    throw isReplica ? unavailable(connection.server, "it is no longer the master", error) : error;
   }
 }

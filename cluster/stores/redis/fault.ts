@@ -20,7 +20,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   NOAUTH: "give --store a user and a password file",
   WRONGPASS: "correct the user or the password that --store names",
   OOM: "raise its maxmemory, or free some",
-  MISCONF: "look at its disk and its log",
+  MISCONF: "check its disk and its log",
   READONLY: "name the master in --store, not a replica",
 };
 
@@ -49,7 +49,7 @@ export function faultOf(thrown: unknown, server: string): BrokerError {
     if (LATER.includes(word)) return unavailable(server, message, thrown);
     return refused(
       `Redis at ${server} refused: ${message}`,
-      REMEDIES[word] ?? "look at its log",
+      REMEDIES[word] ?? "see its log",
       thrown,
     );
   }
@@ -60,14 +60,14 @@ export function faultOf(thrown: unknown, server: string): BrokerError {
   if (isUnsent) return unavailable(server, message, thrown);
   return new BrokerError("outcome-unknown", `Redis at ${server} gave no answer: ${message}`, {
     cause: thrown,
-    hint: "repeat the command: it finds out",
+    hint: "repeat the command; it detects whether the change was made",
   });
 }
 
 export const unavailable = (server: string, why: string, cause?: unknown): BrokerError =>
   new BrokerError("store-unavailable", `Redis at ${server} does not serve: ${why}`, {
     cause,
-    hint: "look at the server and the way to it",
+    hint: "check the server and the network path to it",
   });
 
 export const refused = (what: string, hint: string, cause?: unknown): BrokerError =>

@@ -90,7 +90,7 @@ function judgeSettings(lacking: readonly string[] | undefined): Judgement {
 const judgeDisk = (status: string): Judgement =>
   status === "ok" || status === ""
     ? ok("its last write succeeded")
-    : problem(`its last write ended with ${status}`, "look at its disk and its log");
+    : problem(`its last write ended with ${status}`, "check its disk and its log");
 
 function factsIn(info: unknown): (name: string) => string {
   const lines = [...String(info).matchAll(/^(\w+):(.*?)\r?$/gm)];
@@ -132,13 +132,13 @@ function judgeReplicas(count: number, wanted: number): Judgement {
   const majority = Math.floor((count + 1) / 2);
   if (wanted < majority)
     return problem(
-      `${found}: after a split two masters could answer, each otherwise`,
+      `${found}: after a split two masters could give different answers`,
       raise(majority),
     );
   if (wanted < count)
     return warning(
       `${found}: a change is lost when one of the others becomes the master`,
-      `${raise(count)}; nothing is written then while one is away`,
+      `${raise(count)}; writes then stop while a replica is down`,
     );
   return ok(found);
 }

@@ -28,7 +28,7 @@ export async function findMaster(
       const question = ["SENTINEL", "GET-MASTER-ADDR-BY-NAME", master ?? ""];
       const [reply] = await connection.send([question], SENTINEL_LIMIT);
       if (Array.isArray(reply)) return { host: String(reply[0]), port: Number(reply[1]) };
-      faults.push(`${connection.server} knows no master ${master}`);
+      faults.push(`${connection.server} does not monitor the master ${master}`);
     } catch (thrown) {
       faults.push(String(thrown));
     }
