@@ -183,19 +183,20 @@ async function pageOf(
 
 function problemsOf(node: ReadyNode): () => Promise<Problem[]> {
   const { health, history, served, clock } = node;
-  const refused = watchRefusals(node.telemetry, () => clock.now());
+  const { ledger } = node.services;
+  const refused = watchRefusals(node.telemetry, () => clock.now(), (mac) => ledger.heldByGuest(mac).length > 0);
   return async () =>
     listProblems({
       changed: await served.differences(),
       health,
-      pool: poolView(node.services.ledger, node.pool),
+      pool: poolView(ledger, node.pool),
       forecast: history.forecast(),
       enlarge: howToEnlarge(served.recorded, node.config.store !== undefined),
       isGrowing: provisioningOf(served.recorded)?.growing === true,
       cluster: node.cluster(),
       refused: [
         ...refused(),
-        ...unacceptedOffers(node.services.ledger.offers.all(), node.portOf, clock.now()),
+        ...unacceptedOffers(ledger.offers.all(), node.portOf, clock.now()),
       ],
       history: history.problem(),
       disk: await diskOf(node.config.stateDir),

@@ -105,6 +105,7 @@ export function unacceptedOffers(
 export function watchRefusals(
   telemetry: Pick<Telemetry, "subscribe">,
   now: () => Millis,
+  hasLease: (mac: Mac) => boolean,
 ): () => readonly Problem[] {
   const refused = new Map<string, { readonly at: Millis; readonly problem: Problem }>();
   telemetry.subscribe(({ at, name, mac, port }, event) => {
@@ -118,7 +119,10 @@ export function watchRefusals(
       }
     const cause = causeOf(event);
     if (cause === undefined) return;
-    const key = port ?? mac ?? name ?? "";
+    const isDrop = event.event === "dhcp.dropped";
+    // Any guest can put any MAC into a message that is dropped before its port is checked.
+    if (isDrop && (event.mac === undefined || hasLease(event.mac))) return;
+    const key = port ?? (isDrop ? event.reason : (mac ?? name ?? ""));
     refused.delete(key);
     refused.set(key, { at, problem: problemOf("client-refused", { name, mac, port }, cause) });
     if (refused.size > MAX_CLIENTS) refused.delete(refused.keys().next().value ?? "");

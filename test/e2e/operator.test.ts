@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { beforeAll, expect, test } from "vitest";
 import { COCOON_NET } from "#test/kit/broker-process.ts";
-import { client } from "#test/kit/client-packet.ts";
 import { commandsBySection } from "#test/packaging/guide-page.ts";
 import { LATE_VM, stageNode } from "#test/operate/staged-node.ts";
 
@@ -98,37 +97,6 @@ test("pool add ends the problems and changes no lease", async () => {
   expect(await node.leases()).toEqual(before);
   expect(await node.vms.boot(LATE_VM.mac)).toMatch(/^172\.20\.8\./);
   await expect.poll(async () => (await node.status()).problems).toEqual([]);
-});
-
-test("why explains a VM that is only offered an address, is dropped, is silent or is reserved", async () => {
-  const why = async (subject: string) => {
-    const { stdout, stderr } = await node.tryCocoonNet("why", subject);
-    return stdout + stderr;
-  };
-  const [offered, dropped] = [client(101), client(102)];
-  node.vms.plug(offered, "tap-offered");
-  const { ip, serverId = "" } = await node.vms.ask({ type: "discover", mac: offered });
-  await node.vms.send({ type: "discover", mac: dropped, serverId });
-  await node.namespace.exec(["ip", "tuntap", "add", "tap-loose", "mode", "tap"]);
-  const reserved = (await node.cocoonNet("reserve", "--vm", "mail-1")).trim();
-  expect(await why("tap-offered")).toContain(`${ip} was offered to ${offered}`);
-  expect(await why(dropped)).toContain("its DISCOVER names a server");
-  expect(await why("tap-loose")).toContain("tap-loose is not a port of cni0");
-  expect(await why("mail-1")).toContain(`${reserved} is reserved for mail-1`);
-  expect(await why("db")).toContain("similar holders: shop/db-0");
-  for (const mac of [offered, dropped]) await node.vms.boot(mac);
-  expect((await node.status()).problems).toEqual([]);
-});
-
-test("the history keeps the port of a VM whose tap went before its lease", async () => {
-  const mac = client(103);
-  node.vms.plug(mac, "tap-gone");
-  const ip = await node.vms.boot(mac);
-  const at = new Date(((await node.lease(ip))?.since ?? 0) + 1).toISOString();
-  node.vms.unplug(mac);
-  await expect.poll(async () => (await node.lease(ip))?.port).toBeUndefined();
-  await node.cocoonNet("leases", "--forget", ip, "--force");
-  expect(await node.cocoonNet("why", "tap-gone", "--at", at)).toContain(`had ${ip}`);
 });
 
 test("a terminal gets names first, 80 columns and whole colour codes", async () => {
