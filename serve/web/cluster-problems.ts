@@ -50,7 +50,7 @@ function describe(rows: readonly Usage[]): string {
     .slice(0, MAX_NAMED)
     .map(
       ({ name, status, used }) =>
-        `${name}${status === "Ready" ? "" : ` (${status})`} uses ${used} addresses`,
+        `${name}${status === "Ready" ? "" : ` (${status === "Suspect" ? "Suspect: no heartbeat" : status})`} uses ${used} addresses`,
     );
   return [
     ...named,
