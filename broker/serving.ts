@@ -184,7 +184,11 @@ async function pageOf(
 function problemsOf(node: ReadyNode): () => Promise<Problem[]> {
   const { health, history, served, clock } = node;
   const { ledger } = node.services;
-  const refused = watchRefusals(node.telemetry, () => clock.now(), (mac) => ledger.heldByGuest(mac).length > 0);
+  const refused = watchRefusals(
+    node.telemetry,
+    () => clock.now(),
+    (mac) => ledger.heldByGuest(mac).length > 0,
+  );
   return async () =>
     listProblems({
       changed: await served.differences(),
@@ -194,10 +198,7 @@ function problemsOf(node: ReadyNode): () => Promise<Problem[]> {
       enlarge: howToEnlarge(served.recorded, node.config.store !== undefined),
       isGrowing: provisioningOf(served.recorded)?.growing === true,
       cluster: node.cluster(),
-      refused: [
-        ...refused(),
-        ...unacceptedOffers(ledger.offers.all(), node.portOf, clock.now()),
-      ],
+      refused: [...refused(), ...unacceptedOffers(ledger.offers.all(), node.portOf, clock.now())],
       history: history.problem(),
       disk: await diskOf(node.config.stateDir),
       now: clock.now() + clock.ahead(),

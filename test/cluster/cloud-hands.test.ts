@@ -17,7 +17,7 @@ test("a line that is no answer ends the worker, not the reclaimer", async () => 
   for (const answer of asked)
     await expect(answer).rejects.toMatchObject({
       code: "cloud-unavailable",
-      message: expect.stringContaining("no answer: warning: old credentials"),
+      message: expect.stringContaining("invalid answer: warning: old credentials"),
     });
 });
 

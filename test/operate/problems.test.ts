@@ -91,7 +91,11 @@ test.each([
 test("a port that invents MACs is one refused client, and refusals expire", () => {
   let now = 0;
   const telemetry = createTelemetry({ level: "error", now: () => now });
-  const refused = watchRefusals(telemetry, () => now, () => false);
+  const refused = watchRefusals(
+    telemetry,
+    () => now,
+    () => false,
+  );
   telemetry.record({ event: "pool.exhausted", pool: "node", name: "shop/db-0" });
   for (let number = 0; number < 256; number++)
     telemetry.record({ event: "dhcp.limited", mac: client(number), port: "tap9", limit: 32 });
@@ -115,8 +119,17 @@ test("an offer that is not requested becomes a problem after five seconds, once 
 
 test("dropped messages with invented MACs are one problem, and none for a VM that has a lease", () => {
   const telemetry = createTelemetry({ level: "error", now: () => 0 });
-  const refused = watchRefusals(telemetry, () => 0, (mac) => mac === client(3));
+  const refused = watchRefusals(
+    telemetry,
+    () => 0,
+    (mac) => mac === client(3),
+  );
   for (const number of [1, 2, 3])
-    telemetry.record({ event: "dhcp.dropped", reason: "relay", mac: client(number), suppressed: 0 });
+    telemetry.record({
+      event: "dhcp.dropped",
+      reason: "relay",
+      mac: client(number),
+      suppressed: 0,
+    });
   expect(refused()).toMatchObject([{ mac: client(2), why: expect.stringContaining("relay") }]);
 });

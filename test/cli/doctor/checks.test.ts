@@ -40,7 +40,11 @@ test("without nft doctor names what is not held back", () => {
     { check: "guest ports", state: "warning", detail: expect.stringContaining("DHCP") },
   ]);
   expect(troubles(true)).toMatchObject([
-    { check: "guest ports", state: "warning", detail: expect.stringContaining("another guest's MAC") },
+    {
+      check: "guest ports",
+      state: "warning",
+      detail: expect.stringContaining("another guest's MAC"),
+    },
     { check: "guest mac check", state: "problem" },
   ]);
 });
