@@ -24,12 +24,14 @@ export async function explainAbsence(
     ...(await linkState(subject, bridge)),
     ...offers.map(({ ip, mac }) => `${ip} was offered to ${mac}, which has not requested it`),
     ...reserved.map(({ ip }) => `${ip} is reserved for ${subject}`),
-    ...similarNames(matches),
+    ...similarNames(matches, subject),
   ];
 }
 
-function similarNames(matches: readonly LeaseAnswer[]): readonly string[] {
-  const names = matches.flatMap((lease) => (lease.state === "leased" && nameOf(lease)) || []);
+function similarNames(matches: readonly LeaseAnswer[], subject: string): readonly string[] {
+  const names = matches
+    .flatMap((lease) => (lease.state === "leased" && nameOf(lease)) || [])
+    .filter((name) => name.toLowerCase().includes(subject.toLowerCase()));
   const more = names.length > MAX_SIMILAR ? ` and ${names.length - MAX_SIMILAR} more` : "";
   return names.length === 0
     ? []
