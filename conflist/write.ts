@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
+import { isJsonObject } from "#core/written-values.ts";
 import { decodeText } from "#state/decode-text.ts";
 import { readBytes } from "#state/read-bounded.ts";
 import { replaceFile } from "#state/replace-file.ts";
@@ -37,8 +38,8 @@ export async function writeConflist(folder: string, conflist: Conflist): Promise
   try {
     await mkdir(folder, { recursive: true, mode: 0o755 });
     const before = await read(path);
-    // It may hold an operator's additions with a syntax error.
-    if (before?.length && parse(decodeText(before)) === undefined)
+    // An operator's additions cannot be kept from a file with a syntax error or another network's name.
+    if (before?.length && !describes(parse(decodeText(before)), conflist.network))
       await replaceFile(`${path}.invalid`, [before], FILE_MODE);
     // Runtimes read only .conf, .conflist and .json: the temporary file, which ends in .new, is none of theirs.
     await replaceFile(path, conflist.text, FILE_MODE);
@@ -95,6 +96,9 @@ function parse(text: string): unknown {
     return undefined;
   }
 }
+
+const describes = (content: unknown, network: string): boolean =>
+  isJsonObject(content) && content["name"] === network;
 
 function failure(action: string, path: string, thrown: unknown): BrokerError {
   const message = `cannot ${action} the CNI configuration ${path}: ${toBrokerError(thrown).message}`;

@@ -75,6 +75,15 @@ test("a file with a syntax error is saved before it is replaced; portmap is opti
   expect(await readFile(`${at.file}.invalid`, "utf8")).toBe('{"name":"cocoon-net",}');
 });
 
+test("a file whose network was renamed is saved before it is replaced", async () => {
+  await using at = await host();
+  const renamed = '{"name":"mine","plugins":[{"type":"bridge"},{"type":"bandwidth"}]}';
+  await writeFile(at.file, renamed);
+  await at.run("--write");
+  expect((await at.read()).name).toBe("cocoon-net");
+  expect(await readFile(`${at.file}.invalid`, "utf8")).toBe(renamed);
+});
+
 test.each([
   { runtime: false, other: undefined, written: true },
   { runtime: true, other: undefined, written: false },
