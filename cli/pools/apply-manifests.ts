@@ -5,11 +5,12 @@ import type { ServedObject } from "#api/object-answers.ts";
 import type { Named, ObjectsClient } from "#api/objects-client.ts";
 import { kindOfManifest } from "#api/served-kinds.ts";
 import { toBrokerError } from "#core/errors.ts";
+import { isJsonObject } from "#core/written-values.ts";
 import type { Context } from "#cli/context.ts";
 import { showAnswer } from "#cli/output.ts";
 import { DRY_RUN } from "#cli/plan-text.ts";
 import { connect } from "./connect.ts";
-import { inCreationOrder } from "./dependency-order.ts";
+import { inCreationOrder, isPool, sourcePoolOf } from "./dependency-order.ts";
 import { blockOf, changedFields, listOf, pendingText, refOf } from "./object-text.ts";
 import { readManifests } from "./read-manifests.ts";
 import { Refusals } from "./refusals.ts";
@@ -23,6 +24,8 @@ export interface ManifestOptions {
 interface Applied {
   readonly before: ServedObject | undefined;
   readonly after: ServedObject;
+  /** The object's pool, if only this dry run has created it. */
+  readonly unsavedPool?: string | undefined;
 }
 
 /** One that is refused does not keep the others back. */
@@ -33,7 +36,11 @@ export async function applyManifests(context: Context, command: Command): Promis
   const kinds = await client.kinds();
   const applied: Applied[] = [];
   const refusals = new Refusals();
-  for (const { place, object } of inCreationOrder(manifests)) {
+  const unsavedPools = new Set<string | undefined>();
+  for (const manifest of inCreationOrder(manifests)) {
+    const { place, object } = manifest;
+    const source = sourcePoolOf(manifest);
+    const unsavedPool = unsavedPools.has(source) ? source : undefined;
     const named: () => Named = () => ({
       kind: kindOfManifest(kinds, object, place),
       namespace: object.metadata.namespace || namespace,
@@ -42,10 +49,13 @@ export async function applyManifests(context: Context, command: Command): Promis
     const ref = `${object.kind.toLowerCase()}/${object.metadata.name}`;
     const one = await refusals.trying(ref, () =>
       context.terminal.progress(`applying ${place}`, () =>
-        applyOne(client, named(), object, dryRun),
+        applyOne(client, named(), unsavedPool === undefined ? object : waiting(object), dryRun),
       ),
     );
-    if (one !== undefined) applied.push(one);
+    if (one === undefined) continue;
+    applied.push({ ...one, unsavedPool });
+    if (dryRun === true && one.before === undefined && isPool(manifest))
+      unsavedPools.add(object.metadata.name);
   }
   const objects = listOf(applied.map(({ after }) => after));
   if (applied.length > 0)
@@ -54,6 +64,14 @@ export async function applyManifests(context: Context, command: Command): Promis
       return dryRun === true ? `${DRY_RUN}${lines}` : lines;
     });
   refusals.tell();
+}
+
+/** The server then checks the object, although its pool is missing. */
+function waiting(object: object): object {
+  const isConsumer = "kind" in object && object.kind !== "IPAllocation";
+  return isConsumer && "spec" in object && isJsonObject(object.spec)
+    ? { ...object, spec: { ...object.spec, waitForPool: true } }
+    : object;
 }
 
 async function applyOne(
@@ -69,10 +87,14 @@ async function applyOne(
   return { before, after: await client.apply(named, object, { dryRun }) };
 }
 
-function inWords({ before, after }: Applied): string {
+function inWords({ before, after, unsavedPool }: Applied): string {
   const changes = before === undefined ? [] : changedFields(before, after);
   const outcome = before === undefined ? "created" : changes.length > 0 ? "changed" : "unchanged";
-  const block = blockOf(after) ?? pendingText(after);
+  const block =
+    blockOf(after) ??
+    (unsavedPool === undefined
+      ? pendingText(after)
+      : `its block is chosen once pool ${unsavedPool} exists`);
   return [
     `${refOf(after)} ${outcome}${block === undefined ? "" : `: ${block}`}\n`,
     ...changes.map(({ field, from, to }) => `   ${field}: ${from} → ${to}\n`),

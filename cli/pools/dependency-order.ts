@@ -10,6 +10,7 @@ interface Entry {
 /** Deeper than any hierarchy; it ends a cycle of parents. */
 const MAX_LEVEL = 128;
 const child = z.object({ spec: z.object({ parentPoolRef: z.object({ name: z.string() }) }) });
+const consumer = z.object({ spec: z.object({ poolRef: z.object({ name: z.string() }) }) });
 const fixed = z.object({ spec: z.object({ address: z.string().check(z.minLength(1)) }) });
 
 /** Within a level, objects that need one exact block go first, before another object takes it. */
@@ -25,18 +26,21 @@ export function inDeletionOrder<One extends Entry>(entries: readonly One[]): rea
   return sortedBy(entries, (entry) => -levelOf(entry));
 }
 
+/** The pool that the object names as its source. */
+export const sourcePoolOf = ({ object }: Entry): string | undefined =>
+  z.safeParse(child, object).data?.spec.parentPoolRef.name ??
+  z.safeParse(consumer, object).data?.spec.poolRef.name;
+
 /** Root pools have level 0. Child pools follow, then allocations, then claims and VIPs. */
 function levels(entries: readonly Entry[]): (entry: Entry) => number {
-  const parentOf = ({ object }: Entry): string | undefined =>
-    z.safeParse(child, object).data?.spec.parentPoolRef.name;
   const parents = new Map(
-    entries.filter(isPool).map((pool) => [pool.object.metadata.name, parentOf(pool)]),
+    entries.filter(isPool).map((pool) => [pool.object.metadata.name, sourcePoolOf(pool)]),
   );
   return (entry) => {
     if (!isPool(entry)) return MAX_LEVEL + (entry.object.kind === "IPAllocation" ? 1 : 2);
     let level = 0;
     for (
-      let name = parentOf(entry);
+      let name = sourcePoolOf(entry);
       name !== undefined && level < MAX_LEVEL;
       name = parents.get(name)
     )
@@ -45,7 +49,7 @@ function levels(entries: readonly Entry[]): (entry: Entry) => number {
   };
 }
 
-const isPool = ({ object }: Entry): boolean =>
+export const isPool = ({ object }: Entry): boolean =>
   object.kind === "IPPool" || object.kind === "ProxyIPPool";
 
 const sortedBy = <One>(entries: readonly One[], rankOf: (entry: One) => number): readonly One[] =>

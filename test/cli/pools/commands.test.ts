@@ -58,6 +58,30 @@ test("apply makes, changes and leaves alone, and says which; what is refused kee
   expect((await run(`apply -f ${path}`)).out).toContain(changed);
 });
 
+test("a dry run accepts objects whose pool is in the same input, and still checks them", async () => {
+  const child = `---\n${head("IPPool", "child")}spec: { parentPoolRef: { name: main }, prefixLength: 25 }\n`;
+  const dry = await run(
+    `apply -f ${await manifest(`${claim("web", 26)}${child}---\n${pool(false)}`)} --dry-run`,
+  );
+  expect(dry).toEqual({
+    code: 0,
+    out: `dry run: nothing is changed
+ippool/main created: 10.0.0.0/24
+ippool/child created: its block is chosen once pool main exists
+ipclaim/web created: its block is chosen once pool main exists
+`,
+    err: "",
+  });
+  expect(server.left()).toEqual([]);
+
+  const invalid = await run(
+    `apply -f ${await manifest(pool(false) + claim("web", 200))} --dry-run`,
+  );
+  expect(invalid.err).toContain("spec.prefixLength");
+  const alone = await run(`apply -f ${await manifest(claim("web", 26))} --dry-run`);
+  expect(alone.err).toContain("there is no pool main");
+});
+
 test("what get prints can be applied again, and everything of a manifest deleted at once", async () => {
   const path = await manifest(pool(false) + claim("web", 26));
   await run(`apply -f ${path}`);
