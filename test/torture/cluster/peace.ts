@@ -9,6 +9,7 @@ import { readAll } from "#cluster/read-all.ts";
 import { readNodes } from "#cluster/read-nodes.ts";
 import { resumeReclaim } from "#cluster/reclaim/pause.ts";
 import { readReclaim } from "#cluster/reclaim/reclaim-view.ts";
+import { readBlocks } from "#cluster/registration.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
 import type { BrokerProcess } from "#test/kit/broker-process.ts";
 import type { Books } from "./history.ts";
@@ -75,6 +76,9 @@ async function restless(world: World): Promise<string> {
   }
   const moving = await finishMove(world);
   if (moving !== "") return moving;
+  // A restored store may have a block that its node must release again.
+  const leaving = (await readBlocks(central.store, central.keys)).find((block) => block.leaving);
+  if (leaving !== undefined) return `${leaving.node} is releasing a block`;
   if (sagas.size > 0) return `${[...sagas.keys()].join(", ")} on the way back`;
   const silent = nodes.find(({ status }) => !["Ready", "Forgotten"].includes(status));
   return silent === undefined ? "" : `${silent.node} is ${silent.status}`;
