@@ -77,6 +77,7 @@ export type DoctorConfig = Pick<
 
 const runtimeSockets: readonly (readonly [name: string, path: string])[] = [
   ["containerd", "/run/containerd/containerd.sock"],
+  ["containerd of k3s or RKE2", "/run/k3s/containerd/containerd.sock"],
   ["CRI-O", "/run/crio/crio.sock"],
 ];
 
