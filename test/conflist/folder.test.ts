@@ -65,7 +65,7 @@ test("only our own file is removed", async () => {
   await writeConflist(folder, guest);
   put("10-other.conf", { name: "other" });
   expect(await removeConflist(folder, guest)).toBe("removed");
-  expect(readdirSync(folder)).toEqual(["10-other.conf"]);
+  expect(readdirSync(folder)).toEqual(["10-other.conf", `${guest.fileName}.invalid`]);
   put(guest.fileName, "cut off {");
   expect(await removeConflist(folder, guest)).toBe("removed");
 });

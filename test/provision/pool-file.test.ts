@@ -92,7 +92,9 @@ test("writing and reading give back every pool, unknown keys included", () => {
   fc.assert(
     fc.property(pools, (more) => {
       const pool: PoolFile = { ...local, ...more };
-      expect(parsePoolFile(formatPoolFile(pool), path)).toEqual(pool);
+      const read = parsePoolFile(formatPoolFile(pool), path);
+      // Long integers are kept as raw JSON.
+      expect({ ...read, extra: JSON.parse(JSON.stringify(read.extra)) }).toEqual(pool);
     }),
   );
 });

@@ -143,6 +143,6 @@ test("a damaged store is refused, and left as it is", async () => {
     await expect(open()).rejects.toMatchObject({
       code: "store-refused",
       message: expect.stringContaining(path),
-      hint: expect.stringContaining("copy"),
+      hint: expect.stringContaining("restore a backup"),
     });
 });
