@@ -1,14 +1,17 @@
 // Keeps the memory of a service with a large heap close to its live data. By default V8 lets the heap grow to four times that
 // size between collections, and keeps the pages afterwards.
 
+import { PerformanceObserver, constants } from "node:perf_hooks";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import koffi from "koffi";
 import { SECOND } from "#core/time.ts";
+import { isJsonObject } from "#core/written-values.ts";
 
 const MIB = 1_048_576;
-/** Below this heap size, fewer collections are worth more than the memory. */
-const LARGE_HEAP = 64 * MIB;
-const GROWTH_PERCENT = 25;
+/** Below this much live data, fewer collections are worth more than the memory. */
+const LARGE_HEAP = 80 * MIB;
+/** How much the heap may grow between full collections. A new value applies only after the next one. */
+const GROWTH_PERCENT = { small: 100, large: 25 };
 /** The process is idle if it used less than this much CPU time in a second, in microseconds. */
 const IDLE_CPU = 20_000;
 /** A full collection blocks requests, so it runs only after the process has grown by this share. */
@@ -20,11 +23,17 @@ export function limitHeap(): Disposable {
   let cpu = 0;
   let settled = 0;
   let isLimited = false;
+  setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT.small}`);
+  // Only a full collection shows how much is live. A small heap that is merely busy must not be limited.
+  const collections = new PerformanceObserver((list) => {
+    if (!list.getEntries().some(isFullCollection)) return;
+    if (getHeapStatistics().used_heap_size <= LARGE_HEAP) return;
+    setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT.large}`);
+    isLimited = true;
+    collections.disconnect();
+  });
+  collections.observe({ entryTypes: ["gc"] });
   const timer = setInterval(() => {
-    if (!isLimited && getHeapStatistics().used_heap_size > LARGE_HEAP) {
-      setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT}`);
-      isLimited = true;
-    }
     // malloc keeps the pages of freed buffers.
     if (isLimited) trimMalloc(0);
     const before = cpu;
@@ -41,5 +50,13 @@ export function limitHeap(): Disposable {
     trimMalloc(0);
     settled = process.memoryUsage.rss();
   }, SECOND).unref();
-  return { [Symbol.dispose]: () => clearInterval(timer) };
+  return {
+    [Symbol.dispose]() {
+      collections.disconnect();
+      clearInterval(timer);
+    },
+  };
 }
+
+const isFullCollection = ({ detail }: { readonly detail?: unknown }): boolean =>
+  isJsonObject(detail) && detail["kind"] === constants.NODE_PERFORMANCE_GC_MAJOR;
