@@ -2,6 +2,9 @@
 import { setTimeout as delay } from "node:timers/promises";
 
 const POLL_MS = 25;
+/** Many conditions start a program. A long wait asks less often, and leaves the processors to other tests. */
+const MAX_POLL_MS = 250;
+const POLL_SHARE = 0.1;
 /** The usual longest wait, in milliseconds; far above what a loaded machine of two cores needs. */
 export const WAIT_LIMIT_MS = 180_000;
 
@@ -42,6 +45,6 @@ export async function waitFor<T>(
     if (waited() >= limit) {
       throw new Error(`waited ${limit} ms in vain for ${wait.what}`);
     }
-    await delay(POLL_MS);
+    await delay(Math.min(MAX_POLL_MS, Math.max(POLL_MS, waited() * POLL_SHARE)));
   }
 }
