@@ -70,7 +70,7 @@ export function bindClaim(
   return undefined;
 }
 
-/** A parent must not give away the block of an imported claim: the child pool that held it may come later. */
+/** A parent must not allocate the block of an imported claim: the child pool that held it may come later. */
 function otherPool(origin: string, { pool }: Choice): Refusal {
   const message = `the block in the manifest's status came from pool ${origin}; remove status.poolRef to take it from pool ${pool.name}`;
   return { refused: "missing", message, wait: { reason: "PoolNotFound", message } };
