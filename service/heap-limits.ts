@@ -58,5 +58,7 @@ export function limitHeap(): Disposable {
   };
 }
 
-const isFullCollection = ({ detail }: { readonly detail?: unknown }): boolean =>
-  isJsonObject(detail) && detail["kind"] === constants.NODE_PERFORMANCE_GC_MAJOR;
+const isFullCollection = (entry: object): boolean =>
+  "detail" in entry &&
+  isJsonObject(entry.detail) &&
+  entry.detail["kind"] === constants.NODE_PERFORMANCE_GC_MAJOR;
