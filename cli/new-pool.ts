@@ -15,7 +15,7 @@ export async function planInCluster<Plan>(
   options: Omit<ClusterSubnetOptions<Plan>, "open">,
 ): Promise<Plan> {
   if (!options.dryRun) await makeStateFolder(config.stateDir);
-  const { planWithSubnet } = (await import("#cli/cluster/work.ts")).clusterWork;
+  const { planWithSubnet } = await import("#broker/offline/cluster-subnet.ts");
   return context.terminal.progress("asking the cluster for the subnet", () =>
     planWithSubnet(config, { ...options, open: () => context.store(config) }),
   );
@@ -23,7 +23,7 @@ export async function planInCluster<Plan>(
 
 /** After an init that has failed: others may have the subnet, if the cloud has nothing of it. Never rejects. */
 export async function leaveInCluster(context: Context, config: Config): Promise<void> {
-  const { leaveCluster } = (await import("#cli/cluster/work.ts")).clusterWork;
+  const { leaveCluster } = await import("#broker/offline/cluster-subnet.ts");
   try {
     if (await leaveCluster(config, () => context.store(config)))
       context.terminal.err("nothing was created; the subnet was returned to the cluster\n");
@@ -40,7 +40,7 @@ export async function freeInCluster(
   config: Config,
   pool: PoolFile,
 ): Promise<void> {
-  const { freeFurther } = (await import("#cli/cluster/work.ts")).clusterWork;
+  const { freeFurther } = await import("#broker/offline/cluster-subnet.ts");
   await freeFurther(config, pool, () => context.store(config)).catch((thrown: unknown) =>
     context.terminal.err(
       `warning: ${pool.blocks.flatMap(({ subnet, ips }) => ips ?? subnet).join(" ")} is still assigned to this node in the cluster: ${inWords(thrown)}\nto free it, run ${forgetting(pool.nodeName)}\n`,
@@ -62,7 +62,7 @@ export async function writePool(
   { pool, existing }: Wanted,
 ): Promise<void> {
   await makeStateFolder(config.stateDir);
-  const { lockProvisioning } = (await import("#broker/offline/work.ts")).offlineWork;
+  const { lockProvisioning } = await import("#state/instance-lock.ts");
   using _held = lockProvisioning(config);
   if (!isDeepStrictEqual(await readPoolFile(config.poolFile), existing))
     throw new BrokerError("already-running", `${config.poolFile} has just been changed`, {

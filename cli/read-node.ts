@@ -25,7 +25,7 @@ export async function readNode<Answer>(
     const isOtherBroker = config.sources.socket === "flag" && config.sources.stateDir === "default";
     if (error.code !== "not-ready" || isOtherBroker) throw error;
     const warn = (text: string): void => terminal.err(`warning: ${text}\n`);
-    const { readStoredNode } = (await import("#broker/offline/ledger-work.ts")).ledgerWork;
+    const { readStoredNode } = await import("#broker/offline/stored-node.ts");
     const stored = await readStoredNode(config, warn).catch((failure: unknown) => {
       const reason = errorForUser(failure);
       if (reason.code === "permission-denied") throw reason;

@@ -18,7 +18,7 @@ export function applyCommand(context: Context): Command {
     "\nExamples:\n  cocoon-net apply -f pools.yaml\n  cocoon-net apply -f pools/ -f claims.json --dry-run\n  generate | cocoon-net apply -f -\n\nIt reads the same manifests as kubectl, and applies pools before the objects that use them (docs/pools.md).",
   );
   return command.action(async () => {
-    const { applyManifests } = (await import("#cli/cluster/work.ts")).clusterWork.pools;
+    const { applyManifests } = await import("#cli/pools/apply-manifests.ts");
     await applyManifests(context, command);
   });
 }

@@ -18,8 +18,8 @@ export function backupCommand(context: Context): Command {
   );
   return command.action(async (path: string) => {
     const config = await context.config(command);
-    const { copyLedger, writeCopyFile } = (await import("#broker/offline/ledger-work.ts"))
-      .ledgerWork;
+    const { copyLedger } = await import("#broker/offline/ledger-copies.ts");
+    const { writeCopyFile } = await import("#state/copy-file.ts");
     const copy = await copyLedger(config, rfc3339(context.now()));
     await giveCopy(context, path, copy, writeCopyFile);
   });

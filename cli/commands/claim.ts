@@ -29,7 +29,7 @@ export function claimCommand(context: Context): Command {
     "\nExamples:\n  cocoon-net claim main --length 28 --name shop\n  cocoon-net claim vips --address 10.200.0.10\n  cocoon-net claim main --length 28 -o json | jq -r .status.allocatedCIDR",
   );
   return command.action(async (pool: string) => {
-    const { claimBlock } = (await import("#cli/cluster/work.ts")).clusterWork.pools;
+    const { claimBlock } = await import("#cli/pools/claim-block.ts");
     await claimBlock(context, command, pool);
   });
 }
@@ -46,7 +46,7 @@ export function releaseCommand(context: Context): Command {
     "\nExamples:\n  cocoon-net release shop\n  cocoon-net release shop web --namespace prod",
   );
   return command.action(async (names: readonly string[]) => {
-    const { releaseClaims } = (await import("#cli/cluster/work.ts")).clusterWork.pools;
+    const { releaseClaims } = await import("#cli/pools/delete-objects.ts");
     await releaseClaims(context, command, names);
   });
 }

@@ -7,6 +7,6 @@ export const workerCommand = (context: Context): Command =>
   new Command("cloud-worker")
     .description("make the reclaimer's cloud calls; the reclaimer starts it")
     .action(async () => {
-      const { serveQuestions } = (await import("#cli/cluster/work.ts")).clusterWork;
+      const { serveQuestions } = await import("#cli/cluster/cloud-worker.ts");
       await serveQuestions(context);
     });

@@ -73,7 +73,7 @@ function initClusterCommand(context: Context): Command {
     `\nExamples:\n  cocoon-net cluster init --parent 172.20.0.0/16 --reserve 172.20.0.0/20\n  cocoon-net cluster init --parent 10.64.0.0/14,10.80.0.0/16 --prefix-length 25 --dry-run\n  cocoon-net cluster init --claim vms\n\nWithout --prefix-length each node gets a /${USUAL_LENGTH}.`,
   );
   return command.action(async () => {
-    const { initCluster } = (await import("#cli/cluster/work.ts")).clusterWork;
+    const { initCluster } = await import("#cli/cluster/change-settings.ts");
     await initCluster(context, command);
   });
 }
@@ -87,7 +87,7 @@ function showClusterCommand(context: Context): Command {
     "\nExamples:\n  cocoon-net cluster show\n  cocoon-net cluster show --store etcd://10.0.0.2:2379 --output json",
   );
   return command.action(async () => {
-    const { showRanges } = (await import("#cli/cluster/work.ts")).clusterWork;
+    const { showRanges } = await import("#cli/cluster/show-ranges.ts");
     await showRanges(context, command);
   });
 }
@@ -100,7 +100,7 @@ function editClusterCommand(context: Context): Command {
     "\nExamples:\n  cocoon-net cluster edit --parent 172.20.0.0/16,172.21.0.0/16\n  cocoon-net cluster edit --reserve 172.20.0.0/20 --dry-run\n\nA list replaces the previous list. Other settings stay. A range that contains a node's block cannot be removed.",
   );
   return command.action(async () => {
-    const { changeSettings } = (await import("#cli/cluster/work.ts")).clusterWork;
+    const { changeSettings } = await import("#cli/cluster/change-settings.ts");
     await changeSettings(context, command);
   });
 }
@@ -116,7 +116,7 @@ function importCommand(context: Context): Command {
     "\nExamples:\n  cocoon-net cluster import --dry-run n1.json n2.json\n  cocoon-net cluster import n1.json n2.json\n\nThe files come from the nodes: scp n1:/var/lib/cocoon/net/pool.json n1.json\nNothing is written while any two blocks overlap.",
   );
   return command.action(async (paths: readonly string[]) => {
-    const { importFleet } = (await import("#cli/cluster/work.ts")).clusterWork;
+    const { importFleet } = await import("#cli/cluster/import-fleet.ts");
     await importFleet(context, command, paths);
   });
 }

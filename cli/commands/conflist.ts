@@ -110,7 +110,7 @@ async function agree(context: Context, config: Config): Promise<void> {
     throw new BrokerError("no-pool", `this node has no address pool: ${poolFile} does not exist`, {
       hint: "create one with cocoon-net init or adopt; both accept --make-default",
     });
-  const { lockProvisioning } = (await import("#broker/offline/work.ts")).offlineWork;
+  const { lockProvisioning } = await import("#state/instance-lock.ts");
   using _held = lockProvisioning(config);
   const pool = await readPoolFile(poolFile);
   if (pool === undefined || pool.makeDefault === true) return;

@@ -30,7 +30,7 @@ export function daemonCommand(context: Context): Command {
     const { register, standby }: { register?: true; standby?: true } = command.opts();
     const config = await context.config(command);
     if (config.rejoin) {
-      const { rejoin } = (await import("#cli/cluster/work.ts")).clusterWork;
+      const { rejoin } = await import("#cli/cluster/rejoin.ts");
       await rejoin(context, config);
     }
     if (config.kubernetes) {
@@ -41,7 +41,7 @@ export function daemonCommand(context: Context): Command {
     }
     if (register === true) await registerNode(context, config);
     if (standby === true) {
-      const { standBy } = (await import("#cli/cluster/work.ts")).clusterWork;
+      const { standBy } = await import("#cli/cluster/stand-by.ts");
       await standBy(context, config);
     }
     if (

@@ -20,7 +20,7 @@ export function deleteCommand(context: Context): Command {
     "\nExamples:\n  cocoon-net delete ippool region-1 region-2\n  cocoon-net delete -f pools.yaml --dry-run\n\nClaims are deleted before their pools, and child pools before their parents. A pool with allocations cannot be deleted.",
   );
   return command.action(async (kind: string | undefined, names: readonly string[]) => {
-    const { deleteObjects } = (await import("#cli/cluster/work.ts")).clusterWork.pools;
+    const { deleteObjects } = await import("#cli/pools/delete-objects.ts");
     await deleteObjects(context, command, kind, names);
   });
 }

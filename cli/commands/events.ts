@@ -38,7 +38,7 @@ export function eventsCommand(context: Context): Command {
     const forPrograms = isForPrograms(command);
     try {
       if (cluster === true) {
-        const { followCluster } = (await import("#cli/cluster/work.ts")).clusterWork;
+        const { followCluster } = await import("#cli/cluster/follow-events.ts");
         return await followCluster(context, command, controller.signal);
       }
       for await (const event of nodeEvents(context, command, controller.signal))

@@ -51,7 +51,7 @@ async function compareNode(
         hint: "start the broker, which repairs most differences by itself, and run fsck --repair again; or leave --repair out",
         cause: error,
       });
-    const { fsckOffline } = (await import("#broker/offline/ledger-work.ts")).ledgerWork;
+    const { fsckOffline } = await import("#broker/offline/offline-fsck.ts");
     const tell = (text: string): void => context.terminal.err(`${text}\n`);
     return { answer: await fsckOffline(config, tell), offline: true };
   }

@@ -26,7 +26,7 @@ export function getCommand(context: Context): Command {
     "\nExamples:\n  cocoon-net get ippools -l env=prod\n  cocoon-net get ipclaims --all-namespaces --watch\n  cocoon-net get ippool main -o yaml",
   );
   return command.action(async (kind: string, name: string | undefined) => {
-    const { showObjects } = (await import("#cli/cluster/work.ts")).clusterWork.pools;
+    const { showObjects } = await import("#cli/pools/show-objects.ts");
     await showObjects(context, command, kind, name);
   });
 }
@@ -42,7 +42,7 @@ export function describeCommand(context: Context): Command {
     "\nExamples:\n  cocoon-net describe ippool main\n  cocoon-net describe ipclaim web --namespace shop",
   );
   return command.action(async (kind: string, name: string) => {
-    const { describeObject } = (await import("#cli/cluster/work.ts")).clusterWork.pools;
+    const { describeObject } = await import("#cli/pools/describe-object.ts");
     await describeObject(context, command, kind, name);
   });
 }

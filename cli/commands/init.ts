@@ -87,7 +87,7 @@ function placeOf(context: Context, config: Config, dryRun: boolean): ClusterPlac
 
 async function lock(config: Config): Promise<Disposable> {
   await makeStateFolder(config.stateDir);
-  const { lockProvisioning } = (await import("#broker/offline/work.ts")).offlineWork;
+  const { lockProvisioning } = await import("#state/instance-lock.ts");
   return lockProvisioning(config);
 }
 

@@ -11,7 +11,7 @@ export function kubeconfigCommand(context: Context): Command {
     "\nExamples:\n  cocoon-net kubeconfig >pools.yaml && kubectl --kubeconfig pools.yaml get ippools\n  cocoon-net kubeconfig --project team-a --token-file team-a.token --server https://pools.example.org:7443\n\nThe output contains a token, so keep it secret. Without --token-file it contains the operator's token.",
   );
   return command.action(async () => {
-    const { kubeconfigOf } = (await import("#cli/cluster/work.ts")).clusterWork.pools;
+    const { kubeconfigOf } = await import("#cli/pools/kubeconfig.ts");
     context.terminal.out(await kubeconfigOf(await context.config(command)));
   });
 }

@@ -70,7 +70,7 @@ export function leasesCommand(context: Context): Command {
         hint: "leave it out",
       });
     if (options.cluster === true) {
-      const { listOfCluster } = (await import("#cli/cluster/work.ts")).clusterWork;
+      const { listOfCluster } = await import("#cli/cluster/list-leases.ts");
       await listOfCluster(context, command, { ...options, search });
     } else if (options.label !== undefined) await label(context, command, options.label);
     else if (options.forget === undefined)

@@ -17,7 +17,7 @@ export function moveCommand(context: Context): Command {
     "\nExamples:\n  cocoon-net move 172.20.100.7 --to node-7\n  cocoon-net move 52:54:00:12:34:56 --to node-7\n\nRepeat an interrupted command to finish the move. To undo it, name the old node in --to.",
   );
   return command.action(async (address: string, options: { readonly to: string }) => {
-    const { moveByName } = (await import("#cli/cluster/work.ts")).clusterWork;
+    const { moveByName } = await import("#cli/cluster/move-address.ts");
     await moveByName(context, command, address, options);
   });
 }

@@ -28,7 +28,7 @@ function showCommand(context: Context): Command {
     "\nExamples:\n  cocoon-net node show node-7\n  cocoon-net node show node-7 --output json",
   );
   return command.action(async (node: string) => {
-    const { showNode } = (await import("#cli/cluster/work.ts")).clusterWork;
+    const { showNode } = await import("#cli/cluster/show-node.ts");
     await showNode(context, command, node);
   });
 }
@@ -43,7 +43,7 @@ function drainCommand(context: Context): Command {
     "\nExamples:\n  cocoon-net node drain node-7\n  cocoon-net node drain node-7 --undo\n\nExisting leases stay. If you interrupt the command, the node stays drained.",
   );
   return command.action(async (node: string) => {
-    const { drainNode } = (await import("#cli/cluster/work.ts")).clusterWork;
+    const { drainNode } = await import("#cli/cluster/drain-node.ts");
     await drainNode(context, command, node, command.opts());
   });
 }
@@ -66,7 +66,7 @@ function forgetCommand(context: Context): Command {
   );
   return command.action(async (node: string) => {
     const options: ForgetOptions = command.opts();
-    const { forgetByName } = (await import("#cli/cluster/work.ts")).clusterWork;
+    const { forgetByName } = await import("#cli/cluster/forget-by-name.ts");
     await forgetByName(context, command, node, options);
   });
 }

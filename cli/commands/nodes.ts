@@ -14,7 +14,7 @@ export function nodesCommand(context: Context): Command {
     "\nExamples:\n  cocoon-net nodes\n  cocoon-net nodes --output wide --store etcd://10.0.0.2:2379\n\nSuspect: the node's session has ended, but it may still serve. Fencing, Taking, Resting: its addresses are\nbeing reclaimed. Replaced: another machine has its name. Expected: its block was imported, and it has not registered yet.",
   );
   return command.action(async () => {
-    const { listNodes } = (await import("#cli/cluster/work.ts")).clusterWork;
+    const { listNodes } = await import("#cli/cluster/list-nodes.ts");
     await listNodes(context, command);
   });
 }

@@ -27,8 +27,9 @@ function listCommand(context: Context): Command {
     "\nExamples:\n  cocoon-net pools list\n  cocoon-net pools --selector env=prod --output wide",
   );
   return command.action(async () => {
-    const { kinds, showObjects } = (await import("#cli/cluster/work.ts")).clusterWork.pools;
-    await showObjects(context, command, kinds.pools);
+    const { showObjects } = await import("#cli/pools/show-objects.ts");
+    const { pools } = await import("#api/served-kinds.ts");
+    await showObjects(context, command, pools);
   });
 }
 
@@ -41,7 +42,7 @@ function treeCommand(context: Context): Command {
     "\nExamples:\n  cocoon-net pools tree\n  cocoon-net pools tree --project shop --output json",
   );
   return command.action(async () => {
-    const { showTree } = (await import("#cli/cluster/work.ts")).clusterWork.pools;
+    const { showTree } = await import("#cli/pools/survey-pools.ts");
     await showTree(context, command);
   });
 }
@@ -55,7 +56,7 @@ function checkCommand(context: Context): Command {
     "\nExamples:\n  cocoon-net pools check\n\nExits with 7 if there is a problem, and with 0 if there are only warnings.",
   );
   return command.action(async () => {
-    const { checkBooks } = (await import("#cli/cluster/work.ts")).clusterWork.pools;
+    const { checkBooks } = await import("#cli/pools/survey-pools.ts");
     await checkBooks(context, command);
   });
 }
@@ -78,7 +79,8 @@ function shortList(context: Context, name: "claims" | "allocations", meaning: st
     `\nExamples:\n  cocoon-net ${name}\n  cocoon-net ${name} --namespace shop --watch`,
   );
   return command.action(async () => {
-    const { kinds, showObjects } = (await import("#cli/cluster/work.ts")).clusterWork.pools;
-    await showObjects(context, command, kinds[name]);
+    const { showObjects } = await import("#cli/pools/show-objects.ts");
+    const { claims, allocations } = await import("#api/served-kinds.ts");
+    await showObjects(context, command, { claims, allocations }[name]);
   });
 }

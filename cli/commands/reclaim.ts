@@ -23,7 +23,7 @@ function listCommand(context: Context): Command {
     "\nExamples:\n  cocoon-net reclaim list\n  cocoon-net reclaim list --output json",
   );
   return command.action(async () => {
-    const { listReclaim } = (await import("#cli/cluster/work.ts")).clusterWork;
+    const { listReclaim } = await import("#cli/cluster/reclaim-state.ts");
     await listReclaim(context, command);
   });
 }
@@ -37,7 +37,7 @@ function pauseCommand(context: Context): Command {
     '\nExamples:\n  cocoon-net reclaim pause\n  cocoon-net reclaim pause --reason "the network is being changed"',
   );
   return command.action(async () => {
-    const { pauseByHand } = (await import("#cli/cluster/work.ts")).clusterWork;
+    const { pauseByHand } = await import("#cli/cluster/reclaim-state.ts");
     const { reason }: { reason: string } = command.opts();
     await pauseByHand(context, command, reason);
   });
@@ -52,7 +52,7 @@ function resumeCommand(context: Context): Command {
     "\nExamples:\n  cocoon-net reclaim resume\n\nThe reclaimer still asks the cloud whether each machine is off.",
   );
   return command.action(async () => {
-    const { resumeByHand } = (await import("#cli/cluster/work.ts")).clusterWork;
+    const { resumeByHand } = await import("#cli/cluster/reclaim-state.ts");
     await resumeByHand(context, command);
   });
 }

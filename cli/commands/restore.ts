@@ -38,9 +38,8 @@ export function restoreCommand(context: Context): Command {
   return command.action(async (path: string) => {
     const config = await context.config(command);
     const { dryRun = false, yes, quarantine }: Options = command.opts();
-    const { planRestoration, restoreLedger } = (await import("#broker/offline/ledger-work.ts"))
-      .ledgerWork;
-    const { lockBroker } = (await import("#broker/offline/work.ts")).offlineWork;
+    const { planRestoration, restoreLedger } = await import("#broker/offline/ledger-copies.ts");
+    const { lockBroker } = await import("#broker/offline/lock-broker.ts");
     if (!dryRun) await makeStateFolder(config.stateDir);
     using _stopped = dryRun ? undefined : lockBroker(config);
     const at = quarantine === true ? context.now() : undefined;

@@ -29,7 +29,7 @@ function checkCommand(context: Context): Command {
   return command.action(async () => {
     const central = await context.store(await context.config(command));
     await using _store = central.store;
-    const { probeStore } = (await import("#cli/cluster/work.ts")).clusterWork;
+    const { probeStore } = await import("#cluster/probe-store.ts");
     const findings = await context.terminal.progress("asking the store", () => probeStore(central));
     await showAnswer(context, command, findings, () => findingsInWords(findings, context.terminal));
     context.exit(findings.some(({ state }) => state === "problem") ? EXIT_PROBLEMS : EXIT_OK);
@@ -45,7 +45,7 @@ function backupCommand(context: Context): Command {
     "\nExamples:\n  cocoon-net store backup /var/backups/cocoon-net.store --store embedded:/var/lib/cocoon/store\n\nAn embedded store is saved whole. From etcd or Redis, only pools, claims, allocations and VIPs are saved.\nThe command prints nothing on success. If it fails, an existing file stays unchanged.",
   );
   return command.action(async (path: string) => {
-    const { backupStore } = (await import("#cli/cluster/work.ts")).clusterWork;
+    const { backupStore } = await import("#cli/cluster/store-copies.ts");
     await backupStore(context, command, path);
   });
 }
@@ -62,7 +62,7 @@ function restoreCommand(context: Context): Command {
     "\nExamples:\n  cocoon-net store restore /var/backups/cocoon-net.store --store embedded:/var/lib/cocoon/store\n\nEmbedded store: stop the server first. The previous store is kept beside the new one.\netcd or Redis: the nodes' keys stay unchanged. If the restore is interrupted, servers refuse changes until you run it again.",
   );
   return command.action(async (path: string) => {
-    const { restoreStore } = (await import("#cli/cluster/work.ts")).clusterWork;
+    const { restoreStore } = await import("#cli/cluster/store-copies.ts");
     await restoreStore(context, command, path);
   });
 }

@@ -22,7 +22,7 @@ export function takeoverCommand(context: Context): Command {
   );
   return command.action(async (node: string) => {
     const options: TakeoverOptions = command.opts();
-    const { takePlace } = (await import("#cli/cluster/work.ts")).clusterWork;
+    const { takePlace } = await import("#cli/cluster/take-place.ts");
     await takePlace(context, command, node, options);
   });
 }

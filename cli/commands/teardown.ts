@@ -51,15 +51,12 @@ export function teardownCommand(context: Context): Command {
   return command.action(async () => {
     const config = await context.config(command);
     const { dryRun, yes, force, keepLeases }: Options = command.opts();
-    const {
-      goCronFile,
-      lockBroker,
-      lockProvisioning,
-      planNodeRemoval,
-      removeNode,
-      stopBroker,
-      stopGoDaemon,
-    } = (await import("#broker/offline/work.ts")).offlineWork;
+    const { goCronFile } = await import("#broker/offline/go-leftovers.ts");
+    const { lockBroker } = await import("#broker/offline/lock-broker.ts");
+    const { lockProvisioning } = await import("#state/instance-lock.ts");
+    const { planNodeRemoval, removeNode } = await import("#broker/offline/node-removal.ts");
+    const { stopBroker } = await import("#broker/offline/stop-broker.ts");
+    const { stopGoDaemon } = await import("#broker/offline/stop-go-daemon.ts");
     const changes = dryRun !== true && (await isThere(config.stateDir));
     const stopping = (pid: number): void =>
       context.terminal.err(`stopping the broker (process ${pid})\n`);
@@ -165,7 +162,7 @@ async function handOver(
   pool: PoolFile | undefined,
 ): Promise<void> {
   const { dryRun }: Options = command.opts();
-  const { planNodeRemoval, removeNode } = (await import("#broker/offline/work.ts")).offlineWork;
+  const { planNodeRemoval, removeNode } = await import("#broker/offline/node-removal.ts");
   const onNode = pool === undefined ? [] : await planNodeRemoval(config, pool, "rules");
   const steps = [...onNode.map(nodeStep), await conflistStep(config, containerNetwork)];
   await showAnswer(context, command, { dryRun: dryRun === true, steps, warnings: [] }, () =>
@@ -269,6 +266,6 @@ async function isThere(path: string): Promise<boolean> {
 /** Loads the ledger's reader only where there is a ledger. */
 async function holdersOf(config: Config, pool: PoolFile | undefined): Promise<Holders> {
   if (!(await isThere(config.ledgerPath))) return { lines: [], awaitsRelease: false };
-  const { ledgerWork } = await import("#broker/offline/ledger-work.ts");
-  return await ledgerWork.holdersOf(config, pool);
+  const offline = await import("#broker/offline/holders.ts");
+  return await offline.holdersOf(config, pool);
 }

@@ -56,7 +56,7 @@ export function whyCommand(context: Context): Command {
       const asksStore =
         down !== undefined && config.store !== undefined && parseIp(subject) !== undefined;
       if (flags.cluster === true || asksStore) {
-        const { explainInCluster } = (await import("#cli/cluster/work.ts")).clusterWork;
+        const { explainInCluster } = await import("#cli/cluster/explain-address.ts");
         try {
           return await explainInCluster(context, command, subject);
         } catch (thrown) {
