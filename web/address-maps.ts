@@ -1,7 +1,7 @@
 // Turns a pool's ranges and holders into the page's maps and table. It works in short steps, so leases do not wait for it.
 
 import { setImmediate } from "node:timers/promises";
-import { parseIp, parseMac } from "#core/address/address.ts";
+import { meaningsOf, parseIp, parseMac } from "#core/address/address.ts";
 import { formatPrefix, prefixLast, prefixSize } from "#core/address/prefix.ts";
 import type { Range } from "#core/address/range.ts";
 import { poolSize } from "#core/space/pool.ts";
@@ -68,9 +68,11 @@ const lowest = (found: readonly Numbered[], count: number): Numbered[] =>
 function matcherOf(find: string): (holder: Holder) => boolean {
   if (find === "") return () => true;
   const exact = parseIp(find) ?? parseMac(find);
-  if (exact !== undefined) return ({ ip, mac }) => ip === exact || mac === exact;
+  const mayBeName = meaningsOf(find).length > 1;
+  if (exact !== undefined && !mayBeName) return ({ ip, mac }) => ip === exact || mac === exact;
   const word = find.toLowerCase();
   return ({ name, ip, mac, hostname, place }) =>
+    (mayBeName && mac === exact) ||
     [name, ip, mac, hostname, place].some((field) => field?.toLowerCase().includes(word));
 }
 

@@ -12,6 +12,7 @@ import {
   holding,
   isAbout,
 } from "#api/history.ts";
+import { meaningsOf } from "#core/address/address.ts";
 import { type Millis, MINUTE } from "#core/time.ts";
 import type { UseSample } from "./forecast.ts";
 import { type Stream, listSegments, readLines } from "./segments.ts";
@@ -54,6 +55,20 @@ async function scan<Entry>(
 }
 
 export async function readHistory(
+  folder: string,
+  query: HistoryQuery,
+  present: Iterable<Holding>,
+): Promise<HistoryAnswer> {
+  const [subject, mac] = query.subject === undefined ? [] : meaningsOf(query.subject);
+  if (mac === undefined) return readAbout(folder, { ...query, subject }, present);
+  const held = [...present];
+  const named = await readAbout(folder, query, held);
+  return named.holdings.length + named.events.length > 0
+    ? named
+    : readAbout(folder, { ...query, subject: mac }, held);
+}
+
+async function readAbout(
   folder: string,
   query: HistoryQuery,
   present: Iterable<Holding>,

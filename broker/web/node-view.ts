@@ -2,7 +2,7 @@
 
 import type { Holding } from "#api/history.ts";
 import type { Problem } from "#api/problems.ts";
-import { parseIp, parseMac } from "#core/address/address.ts";
+import { parseIp } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
 import { type Lease, describeOwner } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
@@ -80,7 +80,7 @@ export function nodeView(source: NodeSource): (query: Query) => Promise<View> {
     const mapped = await maps(JSON.stringify([query.at ?? commits, size, query]), () =>
       mapOf(query),
     );
-    const subject = query.ip || (parseMac(query.find) ?? query.find);
+    const subject = query.ip || query.find;
     const ip = parseIp(subject);
     // Past leases change only when the subject's present ones do.
     const present = ip === undefined ? mapped.addresses.rows : ledger.lease(ip);

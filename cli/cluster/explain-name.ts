@@ -1,7 +1,7 @@
 // cocoon-net why --cluster with a name or a MAC: the leases, nodes, pools, claims and VIPs that it may mean.
 
 import { isAbout } from "#api/history.ts";
-import type { Ip } from "#core/address/address.ts";
+import { type Ip, meaningsOf } from "#core/address/address.ts";
 import { formatPrefix } from "#core/address/prefix.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
@@ -21,6 +21,20 @@ export interface FoundName {
 
 /** Throws `unknown-lease` if nothing has the name. */
 export async function findName(central: CentralStore, subject: string): Promise<FoundName> {
+  for (const meaning of meaningsOf(subject)) {
+    const found = await search(central, meaning);
+    if (found.ips.length + found.objects.length > 0) return found;
+  }
+  throw new BrokerError(
+    "unknown-lease",
+    `no pod, VM, node, pool, claim or VIP in the store is called ${JSON.stringify(subject)}`,
+    {
+      hint: "to search for a part of a name: cocoon-net leases --cluster <search>. Ports, DHCP host names and past leases are known only on their node: run cocoon-net why there",
+    },
+  );
+}
+
+async function search(central: CentralStore, subject: string): Promise<FoundName> {
   const ips: Ip[] = [];
   let after: string | undefined;
   do {
@@ -37,13 +51,5 @@ export async function findName(central: CentralStore, subject: string): Promise<
     ...(blocks.length === 0 ? [] : [node]),
     ...(await namedInPlan(central, subject)),
   ];
-  if (ips.length + objects.length > 0)
-    return { ips: ips.slice(0, MAX_ADDRESSES), objects, truncated: ips.length > MAX_ADDRESSES };
-  throw new BrokerError(
-    "unknown-lease",
-    `no pod, VM, node, pool, claim or VIP in the store is called ${JSON.stringify(subject)}`,
-    {
-      hint: "to search for a part of a name: cocoon-net leases --cluster <search>. Ports, DHCP host names and past leases are known only on their node: run cocoon-net why there",
-    },
-  );
+  return { ips: ips.slice(0, MAX_ADDRESSES), objects, truncated: ips.length > MAX_ADDRESSES };
 }

@@ -9,7 +9,7 @@ import {
   readAddressPage,
   readAddressesOf,
 } from "#cluster/read-addresses.ts";
-import { parseMac } from "#core/address/address.ts";
+import { meaningsOf } from "#core/address/address.ts";
 import { type Context, lenientConfig } from "#cli/context.ts";
 import { tellNonsense } from "#cli/nonsense-text.ts";
 import { showAnswer } from "#cli/output.ts";
@@ -31,11 +31,11 @@ export async function listOfCluster(
 ): Promise<void> {
   const central = await context.store(await lenientConfig(context, command));
   await using _store = central.store;
-  const word = parseMac(search ?? "") ?? search?.toLowerCase() ?? "";
+  const words = meaningsOf(search?.toLowerCase() ?? "");
   const matches = (lease: SeenAddress): boolean =>
     (state === undefined || lease.state === state) &&
     [lease.ip, lease.name, lease.holder, lease.mac, lease.vmID].some((text) =>
-      text?.toLowerCase().includes(word),
+      words.some((word) => text?.toLowerCase().includes(word)),
     );
   const page: AddressPage = await context.terminal.progress("reading the addresses", () => {
     if (node !== undefined) return readAddressesOf(central, node);

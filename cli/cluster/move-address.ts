@@ -1,7 +1,7 @@
 // cocoon-net move: takes one address to another node, and says what is waited for.
 
 import type { Command } from "commander";
-import { type Ip, parseIp, parseMac } from "#core/address/address.ts";
+import { type Ip, meaningsOf, parseIp } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
 import { SECOND } from "#core/time.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
@@ -53,7 +53,9 @@ function inWords(step: Move["step"], { from, to }: Move): string {
 async function addressesOf(central: CentralStore, name: string): Promise<readonly Ip[]> {
   const given = parseIp(name);
   if (given !== undefined) return [given];
-  const found = await findAddresses(central, parseMac(name) ?? name);
+  const [first, second] = meaningsOf(name);
+  let found = await findAddresses(central, first);
+  if (found.length === 0 && second !== undefined) found = await findAddresses(central, second);
   if (new Set(found.flatMap(({ node }) => node ?? [])).size > 1) {
     const places = found.map(({ ip, node = "its way" }) => `${ip} on ${node}`).join(", ");
     throw new BrokerError("invalid-request", `${name} has addresses on several nodes: ${places}`, {

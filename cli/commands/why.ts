@@ -5,7 +5,7 @@ import type { AddressAnswer, RecordedEvent } from "#api/contract.ts";
 import { type HistoryAnswer, type HistoryQuery, isAbout } from "#api/history.ts";
 import type { Problem } from "#api/problems.ts";
 import type { NodeReader } from "#broker/offline/stored-node.ts";
-import { parseIp, parseMac } from "#core/address/address.ts";
+import { meaningsOf, parseIp, parseMac } from "#core/address/address.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import type { Config } from "#config/load.ts";
 import { type Context, lenientConfig } from "#cli/context.ts";
@@ -88,8 +88,9 @@ export function whyCommand(context: Context): Command {
 }
 
 function subjectOf(text: string): string {
-  const address = parseIp(text) ?? parseMac(text);
-  if (address !== undefined) return address;
+  const ip = parseIp(text);
+  if (ip !== undefined) return ip;
+  if (parseMac(text) !== undefined) return meaningsOf(text)[0];
   if (!/^$|^\d+\.\d+\.[\d./]*$|^[\da-f]*:[\da-f]*:[\da-f:]*$/i.test(text)) return text;
   throw new BrokerError(
     "invalid-request",
@@ -144,7 +145,7 @@ async function show(
   const present = holdings.filter(({ ended }) => ended === undefined);
   // A problem may name only the MAC or the port of a VM that was asked for by its name.
   const aliases = [
-    subject,
+    ...meaningsOf(subject),
     ...(address === undefined ? [holdings.at(-1)?.mac] : []),
     ...present.flatMap(({ mac, port }) => [mac, port]),
   ];

@@ -1,7 +1,7 @@
 // Leases as a table: searched, sorted, and laid out for a terminal or for a pipe.
 
 import type { LeaseAnswer } from "#api/contract.ts";
-import { ipToNumber, parseIp, parseMac } from "#core/address/address.ts";
+import { ipToNumber, meaningsOf, parseIp } from "#core/address/address.ts";
 import { isStatic } from "#core/ledger/static-lease.ts";
 import type { Millis } from "#core/time.ts";
 import { columnWidths, formatTable } from "#cli/text-table.ts";
@@ -39,7 +39,7 @@ export function selectLeases(
   all: readonly LeaseAnswer[],
   { search = "", state, sort = "ip" }: Selection,
 ): readonly LeaseAnswer[] {
-  const word = parseIp(search) ?? parseMac(search) ?? search.toLowerCase();
+  const words = meaningsOf(parseIp(search) ?? search.toLowerCase());
   const compare = (one: SortKey, other: SortKey): number =>
     Number(one > other) - Number(one < other);
   return all
@@ -53,7 +53,7 @@ export function selectLeases(
         lease.mac,
         lease.port,
         lease.cocoonID,
-      ].some((text) => text?.toLowerCase().includes(word) === true),
+      ].some((text) => words.some((word) => text?.toLowerCase().includes(word) === true)),
     )
     .map((lease) => ({ lease, key: sortKeys[sort](lease), ip: sortKeys.ip(lease) }))
     .sort((one, other) => compare(one.key, other.key) || compare(one.ip, other.ip))

@@ -4,6 +4,7 @@ import { readFile, readlink } from "node:fs/promises";
 import { basename } from "node:path";
 import type { LeaseAnswer } from "#api/contract.ts";
 import { isAbout } from "#api/history.ts";
+import { meaningsOf } from "#core/address/address.ts";
 import type { NodeReader } from "#broker/offline/stored-node.ts";
 import { nameOf, selectLeases } from "#cli/leases/lease-table.ts";
 
@@ -16,10 +17,10 @@ export async function explainAbsence(
   bridge: string,
 ): Promise<readonly string[]> {
   const matches = selectLeases(await node.leases(), { search: subject });
-  const offers = matches.filter((one) => one.state === "offered" && isAbout(one, subject));
-  const reserved = (await node.reservations()).filter(({ mac, vm }) =>
-    isAbout({ mac, name: vm }, subject),
-  );
+  const concerns = (entry: Readonly<Record<string, unknown>>): boolean =>
+    meaningsOf(subject).some((meaning) => isAbout(entry, meaning));
+  const offers = matches.filter((one) => one.state === "offered" && concerns(one));
+  const reserved = (await node.reservations()).filter(({ mac, vm }) => concerns({ mac, name: vm }));
   return [
     ...(await linkState(subject, bridge)),
     ...offers.map(({ ip, mac }) => `${ip} was offered to ${mac}, which has not requested it`),

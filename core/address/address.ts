@@ -68,15 +68,22 @@ export function ipv4FromUint(value: number): Ip {
   return text as Ip;
 }
 
-/** Reads `02:ab:00:00:00:03`, `02-AB-00-00-00-03` or `02ab.0000.0003`; `undefined` for anything else. */
+/** Reads `02:ab:00:00:00:03`, `02-AB-00-00-00-03`, `02ab.0000.0003` or `02ab00000003`; `undefined` for anything else. */
 export function parseMac(text: string): Mac | undefined {
   if (/^[0-9a-f]{2}([:-][0-9a-f]{2}){5}$/i.test(text))
     return text.toLowerCase().replaceAll("-", ":") as Mac;
-  if (!/^[0-9a-f]{4}(\.[0-9a-f]{4}){2}$/i.test(text)) return undefined;
+  if (!/^[0-9a-f]{4}(\.?)[0-9a-f]{4}\1[0-9a-f]{4}$/i.test(text)) return undefined;
   return text
     .toLowerCase()
     .match(/[0-9a-f]{2}/g)
     ?.join(":") as Mac;
+}
+
+/** What a search word may stand for, in the order in which to try. Twelve bare digits are a name or container ID first, then a MAC. */
+export function meaningsOf(word: string): readonly [string, ...string[]] {
+  const mac = parseMac(word);
+  if (mac === undefined) return [word];
+  return /[:.-]/.test(word) ? [mac] : [word, mac];
 }
 
 /** Whether one interface can have it: all zeros are nobody's, and an odd first octet names a group (broadcast is one). */
