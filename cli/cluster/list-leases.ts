@@ -54,7 +54,7 @@ export async function listOfCluster(
       context.terminal.err(`${context.terminal.colour("red", "conflict")}: ${ip}: ${conflict}\n`);
   if (next !== undefined)
     context.terminal.err(
-      `there are more: cocoon-net leases --cluster --after ${next}${word && " <search>"}\n`,
+      `there are more: cocoon-net leases --cluster --after ${next}${search ? " <search>" : ""}\n`,
     );
 }
 

@@ -49,6 +49,15 @@ test("leases --cluster lists them, and names those that are not where they belon
   expect(await run("leases --node c")).toMatchObject({ code: 4 });
 });
 
+test("a MAC without separators is found, unless it is also a name", async () => {
+  await cluster.lease("10.1.100.20", "a", { mac: "52:54:00:12:34:56" });
+  for (const command of ["leases", "why"])
+    expect((await run(`${command} --cluster 525400123456`)).out).toContain("10.1.100.20");
+  await cluster.lease("10.1.10.7", "b", { name: "525400123456" });
+  const named = await run("why --cluster 525400123456");
+  expect(named.out.match(/^address +\S+/gm)).toEqual([expect.stringContaining("10.1.10.7")]);
+});
+
 test("a page has a thousand, and says where the next begins", async () => {
   const { store, keys } = cluster.central;
   for (let part = 0; part < 11; part++) {

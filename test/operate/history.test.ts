@@ -52,6 +52,17 @@ test.each([
   expect(new Set(files().map((path) => statSync(path).mode & 0o777))).toEqual(new Set([0o600]));
 });
 
+test("twelve digits are a name or container ID first, and then a MAC", async () => {
+  const { writer, names } = await history();
+  writer.add("holdings", { ...held("db", 0), mac: "52:54:00:12:34:ab" });
+  writer.add("holdings", { ...held("web", 1), mac: "52:54:00:12:34:57" });
+  writer.add("holdings", { ...held("pod", 2), owner: "container 525400123457ffff eth0 (net)" });
+  await writer.flush();
+  expect(await names({ subject: "5254001234AB" })).toEqual(["db"]);
+  expect(await names({ subject: "525400123457" })).toEqual(["pod"]);
+  expect(await names({ subject: "52-54-00-12-34-57" })).toEqual(["web"]);
+});
+
 test("entries go after 30 days, and all go when the history is turned off", async () => {
   const { writer, clock, names, open, files } = await history();
   for (const name of ["old", "middle", "new"]) {
