@@ -1,20 +1,22 @@
 // What the broker will write for the container runtime when it serves, and whether the operator agreed to it.
 
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { containerChain, containerNetwork, guestNetwork } from "#conflist/conflist.ts";
 import {
   type DefaultChange,
   type NetworkFile,
   defaultChange,
   isDefaultFree,
+  isReadInOrder,
   keptDefault,
   keptInWords,
   listNetworks,
+  threatenedDefault,
+  withheldInWords,
 } from "#conflist/default-network.ts";
 import { chooseGuestChecks } from "#conflist/guest-checks.ts";
 import { planGuestNetwork } from "#conflist/guest-network.ts";
 import { containerConfFolder, findPlugin } from "#conflist/plugin-folders.ts";
-import { readRuntimeFolders } from "#conflist/runtime-config.ts";
 import { writeConflist } from "#conflist/write.ts";
 import { uplinkMtu } from "#broker/offline/uplink-mtu.ts";
 import { inWords, toBrokerError } from "#core/errors.ts";
@@ -43,8 +45,12 @@ export async function planNetworks(
   const makeDefault =
     config.makeDefault || existing?.makeDefault === true || (!vmsOnly && isDefaultFree(files));
   const kept = vmsOnly ? undefined : keptDefault(files, makeDefault);
-  const written =
-    kept === undefined && !vmsOnly ? [containerNetwork, guestNetwork] : [guestNetwork];
+  const forContainers = kept === undefined && !vmsOnly ? [containerNetwork] : [];
+  const threatened =
+    forContainers.length > 0 && folder === config.cniConfDir
+      ? undefined
+      : await threatenedDefault(config.cniConfDir);
+  const written = threatened === undefined ? [...forContainers, guestNetwork] : forContainers;
   const change = defaultChange(
     files,
     written.filter((network) => folderOf(network) === folder),
@@ -55,6 +61,7 @@ export async function planNetworks(
     makeDefault,
     warnings: [
       ...(kept === undefined ? [] : warningsOf(kept, change)),
+      ...(threatened === undefined ? [] : [withheldText(threatened)]),
       ...(await missingPlugins(config.cniBinDir)),
     ],
   };
@@ -74,9 +81,10 @@ export async function writeGuestNetwork(config: Config, root = "/"): Promise<str
     const isFirst = after?.fileName === guestNetwork.fileName;
     // The image cannot see the host's runtime, and runs only where there is one.
     const isRead = async (): Promise<boolean> =>
-      config.vmsOnly ||
-      isInImage() ||
-      (await readRuntimeFolders(root)).some(({ conf }) => conf === resolve(folder));
+      config.vmsOnly || isInImage() || (await isReadInOrder(folder, root));
+    const threatened = await threatenedDefault(folder, root);
+    if (threatened !== undefined)
+      return `${path} is not written yet: it would become the container runtime's default network, instead of ${threatened.network}. The broker writes it once another file sorts before it.\n`;
     if (displaces || (isFirst && (await isRead())))
       return `${path} is not written yet: it would become the container runtime's default network, and it gives containers no address. The broker writes it when it starts.\n`;
     const guests = { ...config, ...(await chooseGuestChecks(config)) };
@@ -99,11 +107,16 @@ async function missingPlugins(folder: string | undefined): Promise<readonly stri
   );
 }
 
+function withheldText(threatened: NetworkFile): string {
+  const { what, why, next } = withheldInWords(threatened);
+  return `${what}: ${why}; ${next}`;
+}
+
 const warningsOf = (kept: NetworkFile, { displaces }: DefaultChange): readonly string[] => [
   `${keptInWords(kept)}; agree with --make-default`,
   ...(displaces
     ? [
-        `${guestNetwork.fileName} is written anyway: a runtime that takes the first network by name takes it before ${kept.fileName}, and it gives containers no address`,
+        `${guestNetwork.fileName} is written before ${kept.fileName}. Podman and nerdctl choose their network by name and are not affected. containerd or CRI-O would use the first file, which gives containers no address`,
       ]
     : []),
 ];

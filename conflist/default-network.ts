@@ -1,11 +1,12 @@
 // Which network a container runtime takes as its default: the first configuration file by name.
 
 import { readdir } from "node:fs/promises";
-import { extname, join } from "node:path";
+import { extname, join, resolve } from "node:path";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import { readBounded } from "#state/read-bounded.ts";
 import { BOOT_GATE } from "./boot-gate.ts";
 import { type Conflist, containerNetwork, guestNetwork } from "./conflist.ts";
+import { readRuntimeFolders } from "./runtime-config.ts";
 import { MAX_CONFLIST_BYTES } from "./write.ts";
 
 /** The extensions that libcni lists. */
@@ -61,6 +62,29 @@ export function isDefaultFree(files: readonly NetworkFile[]): boolean {
   return standing === undefined || standing.fileName === containerNetwork.fileName;
 }
 
+/** Whether an installed runtime takes the folder's first file as its default. Podman and nerdctl choose theirs by name. */
+export async function isReadInOrder(folder: string, root = "/"): Promise<boolean> {
+  // A configuration that cannot be read shows that a runtime is installed.
+  const runtimes = await readRuntimeFolders(root).catch(() => [{ conf: resolve(folder) }]);
+  return runtimes.some(({ conf }) => conf === resolve(folder));
+}
+
+/** The default network that a runtime would lose to the VMs' one, which gives containers no address. */
+export async function threatenedDefault(
+  folder: string,
+  root = "/",
+): Promise<NetworkFile | undefined> {
+  const { before, displaces } = defaultChange(await listNetworks(folder), [guestNetwork]);
+  return displaces && (await isReadInOrder(folder, root)) ? before : undefined;
+}
+
+/** Why the VMs' conflist is missing beside a {@link threatenedDefault}, and what to do. */
+export const withheldInWords = ({ network, fileName }: NetworkFile) => ({
+  what: `${guestNetwork.fileName} is not written, so Cocoon cannot start VMs on ${guestNetwork.network}`,
+  why: `it would replace ${network} (${fileName}) as the container runtime's default network, and it gives containers no address`,
+  next: `to keep ${network} as the default, rename ${fileName} so that it sorts before 29-; to replace it, run ${AGREEING_COMMAND}`,
+});
+
 /** Whether a runtime would take the VMs' network for its containers, if it were written beside these files. */
 export const wouldGuestsBeDefault = (files: readonly NetworkFile[]): boolean =>
   defaultChange(files, [guestNetwork]).after?.fileName === guestNetwork.fileName;
@@ -79,8 +103,11 @@ export const AGREEING_COMMAND = "cocoon-net conflist --make-default";
 
 /** What the operator is told of {@link keptDefault}. */
 export function keptInWords({ network, fileName }: NetworkFile): string {
-  const use = network === guestNetwork.network ? ", which gives them no address" : "";
-  return `${containerNetwork.fileName} is not written: containers use ${network} (${fileName}) by default${use}, and changing the default needs your consent`;
+  const use =
+    network === guestNetwork.network
+      ? `containerd and CRI-O use the first file, ${fileName}, which gives containers no address`
+      : `containers use ${network} (${fileName}) by default`;
+  return `${containerNetwork.fileName} is not written: ${use}, and changing the default needs your consent`;
 }
 
 /** Byte order, as Go sorts names. */

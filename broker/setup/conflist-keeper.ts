@@ -8,6 +8,8 @@ import {
   keptDefault,
   keptInWords,
   listNetworks,
+  threatenedDefault,
+  withheldInWords,
   wouldGuestsBeDefault,
 } from "#conflist/default-network.ts";
 import {
@@ -93,6 +95,8 @@ export function createConflists(options: ConflistsOptions): Keeper {
         why: `it would be the first network in ${folder}, and pods would get no address`,
         next: "wait for the pods' network to be installed, or give its file a name that sorts before 30-",
       });
+    const threatened = await threatenedDefault(folder);
+    if (threatened !== undefined) return health.warn(ABOUT_GUESTS, withheldInWords(threatened));
     health.clear(ABOUT_GUESTS);
     const conflist = await planGuestNetwork(config, mtu.value);
     await put(folder, conflist);

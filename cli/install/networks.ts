@@ -3,7 +3,7 @@
 import { existsSync, globSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { containerNetwork, guestNetwork } from "#conflist/conflist.ts";
-import { keptDefault, listNetworks } from "#conflist/default-network.ts";
+import { keptDefault, listNetworks, threatenedDefault } from "#conflist/default-network.ts";
 import { MAX_CONFLIST_BYTES } from "#conflist/write.ts";
 import { readPoolFile } from "#state/pool-file.ts";
 import { readBoundedSync } from "#state/read-bounded.ts";
@@ -23,7 +23,7 @@ export async function dependentNetworks(folder: string): Promise<readonly string
   });
 }
 
-/** The original paths of disabled networks. Ours stays disabled where it would become the default without consent. */
+/** The original paths of disabled networks. Each of ours stays disabled where it would become the default without consent. */
 export async function restorableNetworks(
   folder: string,
   poolFile: string,
@@ -32,8 +32,11 @@ export async function restorableNetworks(
   const pool = disabled.length === 0 ? undefined : await readPoolFile(poolFile);
   if (pool === undefined) return [];
   const displaces = keptDefault(await listNetworks(folder), pool.makeDefault) !== undefined;
-  return disabled
-    .map((name) => name.slice(0, -DISABLED.length))
+  const names = disabled.map((name) => name.slice(0, -DISABLED.length));
+  const isOursFirst = !displaces && names.includes(containerNetwork.fileName);
+  const threatens = !isOursFirst && (await threatenedDefault(folder)) !== undefined;
+  return names
+    .filter((name) => !threatens || name !== guestNetwork.fileName)
     .filter((name) => !displaces || name !== containerNetwork.fileName)
     .map((name) => join(folder, name))
     .filter((path) => !existsSync(path));
