@@ -81,7 +81,7 @@ export function createApiHandlers(options: ApiHandlersOptions): ApiHandlers {
     async labelGuest(ip, vmID, send) {
       const lease = await leasing.submit("LABEL", (ledger) => decideLabel(ledger, { ip, vmID }));
       if (lease === undefined)
-        throw new BrokerError("unknown-lease", `no guest holds ${ip}: nothing was changed`, {
+        throw new BrokerError("unknown-lease", `no VM holds ${ip}: nothing was changed`, {
           hint: `cocoon-net why ${ip} shows its state`,
         });
       const answer = { ip, owner: describeOwner(lease.owner), vmID };

@@ -69,7 +69,7 @@ export const settings = {
   gateway: setting("text", "gateway", z.optional(ipAddress), {
     placeholder: "ip",
     fallback: "from pool.json, else the first address of the subnet",
-    meaning: "The bridge's address, which containers and guests use as their default gateway.",
+    meaning: "The bridge's address, which containers and VMs use as their default gateway.",
     usedBy: provisioning,
   }),
   primaryNic: setting("text", "primary-nic", z.optional(interfaceName), {
@@ -103,7 +103,7 @@ export const settings = {
   ...vmSettings,
   bridge: setting("text", "bridge", z._default(interfaceName, "cni0"), {
     placeholder: "name",
-    meaning: "The bridge that containers and guests are plugged into.",
+    meaning: "The bridge that containers and VMs are plugged into.",
     usedBy: [...setUp, "daemon", "status", "teardown", "conflist", "doctor", "fsck"],
   }),
   cniConfDir: setting("text", "cni-conf-dir", z._default(path, "/etc/cni/net.d"), {
@@ -223,7 +223,7 @@ export const settings = {
     "number",
     "dhcp.leaseSeconds",
     z._default(wholeNumber(120, 31_536_000), 86_400),
-    "Length of a guest's lease.",
+    "Length of a VM's lease.",
   ),
   dhcpAllowRelay: fileOnly(
     "switch",

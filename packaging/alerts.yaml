@@ -14,7 +14,7 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} gives no addresses to pods and guests"
+          summary: "{{ $labels.instance }} gives no addresses to pods and VMs"
           action: "On the node: cocoon-net status, cocoon-net doctor"
       # A node that grows refuses clients that arrive before its next block, and serves them a moment later.
       - alert: CocoonNetPoolExhausted
@@ -54,7 +54,7 @@ groups:
         expr: cocoon_net_dhcp_rogue_servers > 0
         labels: { severity: warning }
         annotations:
-          summary: "Another DHCP server answers guests on {{ $labels.instance }}"
+          summary: "Another DHCP server answers VMs on {{ $labels.instance }}"
           action: "On the node: cocoon-net events names its port and MAC"
   - name: cocoon-net cluster
     rules:

@@ -59,7 +59,7 @@ function control(version: string, kib: number, target: Architecture): string {
   };
   const text = [
     "One broker per node owns the node's addresses: containers get theirs through a",
-    "CNI IPAM plugin, guests by DHCP on the bridge, both from one pool, each with a",
+    "CNI IPAM plugin, VMs by DHCP on the bridge, both from one pool, each with a",
     "host route. Brings its own Node runtime; nothing else on the node uses it.",
   ];
   const lines = Object.entries(fields).map(([name, value]) => `${name}: ${value}`);

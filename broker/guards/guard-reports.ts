@@ -22,7 +22,7 @@ const METADATA_OPEN: ProblemReport = {
 };
 const POD_ADDRESS_OPEN: ProblemReport = {
   what: "a VM can reach the metadata server from a pod's address",
-  why: "the metadata block exempts pods by address, and the guest MAC check is not in force",
+  why: "the metadata block exempts pods by address, and the MAC check of VMs is not in force",
   next: "turn on --guest-mac-check, or run no pods on this node's bridge",
 };
 

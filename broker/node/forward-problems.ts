@@ -36,12 +36,12 @@ export function positionProblems(
     ];
     if (blockedBy !== undefined)
       return problem(
-        `the rule "${blockedBy}" in FORWARD stops guests' packets: it matches every packet and precedes ${desired.chain}`,
+        `the rule "${blockedBy}" in FORWARD stops VMs' packets: it matches every packet and precedes ${desired.chain}`,
         "if the rule is meant as a default, delete it and append it with iptables -A",
       );
     if (unreachable === undefined) return [];
     return problem(
-      `the rule "${unreachable}" in FORWARD has no effect on guests: it follows a rule that refuses every packet`,
+      `the rule "${unreachable}" in FORWARD has no effect on VMs: it follows a rule that refuses every packet`,
       "delete the rule and insert it with iptables -I",
     );
   });
@@ -63,7 +63,7 @@ export function dnatProblems(
   if (!rules.tables.nat.some(affects)) return [];
   const error = new BrokerError(
     "invalid-config",
-    `guests on ${bridge.name} may not reach each other through a Service or forwarded port: iptables has DNAT rules to them, and br_netfilter is off`,
+    `VMs on ${bridge.name} may not reach each other through a Service or forwarded port: iptables has DNAT rules to them, and br_netfilter is off`,
     { hint: "modprobe br_netfilter && sysctl -w net.bridge.bridge-nf-call-iptables=1" },
   );
   return [{ item: "br_netfilter", error }];

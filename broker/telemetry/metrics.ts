@@ -194,7 +194,7 @@ function registerGauges(registry: Registry, source: () => Observed): void {
     "Other DHCP servers detected on the bridge.",
     ({ rogueServers }) => rogueServers ?? 0,
   );
-  plain("cocoon_net_serving", "1 while pods and guests can be served.", ({ serving }) =>
+  plain("cocoon_net_serving", "1 while pods and VMs can be served.", ({ serving }) =>
     serving ? 1 : 0,
   );
   if (source().cluster !== undefined) {

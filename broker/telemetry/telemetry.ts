@@ -2,7 +2,7 @@
 
 import type { DestinationStream, Logger } from "pino";
 import type { BusinessEvent } from "#core/events.ts";
-import { describeOwner } from "#core/ledger/lease.ts";
+import { describeOwner, ownerInWords } from "#core/ledger/lease.ts";
 import type { Millis } from "#core/time.ts";
 import { type LogLevel, levelOf } from "./event-levels.ts";
 import { createLogDestination } from "#service/log-destination.ts";
@@ -135,9 +135,9 @@ function describe(event: BusinessEvent, at: Millis, client: Client): RecordedEve
 function messageOf(event: BusinessEvent): string {
   switch (event.event) {
     case "lease.bound":
-      return `${event.ip} ${event.renewed ? "renewed by" : "given to"} ${describeOwner(event.owner)}`;
+      return `${event.ip} ${event.renewed ? "renewed by" : "given to"} ${ownerInWords(event.owner)}`;
     case "lease.released":
-      return `${event.ip} released by ${describeOwner(event.owner)} (${event.reason})`;
+      return `${event.ip} released by ${ownerInWords(event.owner)} (${event.reason})`;
     case "reservation.added":
       return `${event.ip} reserved for ${event.holder}`;
     case "reservation.removed":
@@ -149,7 +149,7 @@ function messageOf(event: BusinessEvent): string {
     case "lease.found":
       return `${event.ip} is in use without a record (seen by ${event.evidence})`;
     case "lease.orphaned":
-      return `${event.ip} has lost ${describeOwner(event.owner)} (${event.finding})`;
+      return `${event.ip} has lost ${ownerInWords(event.owner)} (${event.finding})`;
     case "store.differed":
       return `the central store had ${event.ip} as ${event.stored}; the ledger has it as ${event.ledger}`;
     case "address.left":
@@ -173,7 +173,7 @@ function messageOf(event: BusinessEvent): string {
     case "cooling.shortened":
       return `${event.ip} was reused while cooling: no other address was free in pool ${event.pool}`;
     case "cooling.requested":
-      return `${event.ip} was reused while cooling: ${describeOwner(event.owner)} asked for it, last held by ${event.last}`;
+      return `${event.ip} was reused while cooling: ${ownerInWords(event.owner)} asked for it, last held by ${event.last}`;
     case "pool.exhausted":
       return `no address is free in pool ${event.pool}`;
     case "pool.grown":

@@ -4,7 +4,7 @@ import type { Holding } from "#api/history.ts";
 import type { Problem } from "#api/problems.ts";
 import { parseIp } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
-import { type Lease, describeOwner } from "#core/ledger/lease.ts";
+import { type Lease, ownerInWords } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { describeHolder } from "#core/ledger/reservations.ts";
 import type { Millis } from "#core/time.ts";
@@ -106,7 +106,7 @@ function* holdersOf({ ledger, clock, portOf, stateOf }: NodeSource): Iterable<Ho
     const { ip, mac, state, guest } = lease;
     if (state === "cooling" && ledger.reservations.at(ip) !== undefined) continue;
     const place = state === "leased" && mac !== undefined ? portOf(mac) : undefined;
-    const name = state === "leased" ? (nameOf(lease) ?? describeOwner(lease.owner)) : "no holder";
+    const name = state === "leased" ? (nameOf(lease) ?? ownerInWords(lease.owner)) : "no holder";
     yield {
       ip,
       kind: kindOf(lease),

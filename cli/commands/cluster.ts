@@ -131,7 +131,7 @@ function lengthOf(text: string): number {
   const length = parsePrefixLength(text) ?? 0;
   if (length >= 8 && length <= 30) return length;
   throw new BrokerError("invalid-request", `--prefix-length ${text} is not from 8 to 30`, {
-    hint: `a /${USUAL_LENGTH} has 253 addresses for containers and guests`,
+    hint: `a /${USUAL_LENGTH} has 253 addresses for containers and VMs`,
   });
 }
 

@@ -113,7 +113,7 @@ async function forget(
     command,
     answer,
     answer.released
-      ? `${ip} released; it was held by ${answer.owner}${answer.quarantined === true ? "; it is quarantined for an hour" : ""}`
+      ? `${ip} released; it was held by ${answer.owner.replace(/^guest /, "VM ")}${answer.quarantined === true ? "; it is quarantined for an hour" : ""}`
       : `${ip} was not released: its lease has another sequence number`,
   );
 }

@@ -6,7 +6,7 @@ import { addSettings } from "#cli/setting-options.ts";
 
 export function moveCommand(context: Context): Command {
   const command = new Command("move")
-    .description("move one address to another node, with its guest's lease (local, gke)")
+    .description("move one address to another node, with its VM's lease (local, gke)")
     .argument(
       "<address>",
       "an IP address, a VM's name, ID or MAC, or NAMESPACE/POD of a sticky pod",

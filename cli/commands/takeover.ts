@@ -8,7 +8,7 @@ import { addSettings } from "#cli/setting-options.ts";
 
 export function takeoverCommand(context: Context): Command {
   const command = new Command("takeover")
-    .description("take over the subnet of a dead or drained node, with its guests' addresses")
+    .description("take over the subnet of a dead or drained node, with its VMs' addresses")
     .argument("<node>", "the node's name")
     .addOption(new Option("--dry-run", "print the plan, change nothing"))
     .addOption(new Option("--yes", "do not ask before anything is taken from the node"))

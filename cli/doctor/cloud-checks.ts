@@ -50,7 +50,7 @@ function findingOf({ what, recorded, found, hint, topic }: Difference): Finding 
   if (topic === undefined) return problem("cloud", detail, hint);
   const { check, state, symptom, also } = rows[topic];
   const cause =
-    topic === "ingress" ? `${what}: "${recorded}" is what guests need, and it ${found}` : detail;
+    topic === "ingress" ? `${what}: "${recorded}" is what VMs need, and it ${found}` : detail;
   const remedy = also === undefined ? hint : `${hint}; ${also}`;
   return (state === "problem" ? problem : warning)(check, cause, remedy, symptom);
 }

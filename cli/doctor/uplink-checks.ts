@@ -74,7 +74,7 @@ export function checkGuestAgent({
       findings.push(
         problem(
           check,
-          `its local route ${route} swallows the guests' packets`,
+          `its local route ${route} swallows the VMs' packets`,
           brokerState === "running"
             ? `ip route del local ${route} table local proto 66; the broker removes it too when it comes back: see its log`
             : `start the broker, which removes it whenever it appears; by hand: ip route del local ${route} table local proto 66`,

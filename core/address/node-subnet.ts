@@ -20,7 +20,7 @@ export interface SubnetFault {
 export function subnetFault(subnet: Prefix): SubnetFault | undefined {
   if (subnet.family !== 4)
     return {
-      reason: "is IPv6; a node's own pool is IPv4, since guests get it by DHCP",
+      reason: "is IPv6; a node's own pool is IPv4, since VMs get it by DHCP",
       hint: "give an IPv4 block",
     };
   if (subnet.length > LONGEST)

@@ -3,7 +3,7 @@
 import type { Ip } from "#core/address/address.ts";
 import { type Pool, type RangeSet, describeSet, rangeFor } from "#core/address/range.ts";
 import { BrokerError } from "#core/errors.ts";
-import { type ContainerOwner, type Lease, describeOwner } from "#core/ledger/lease.ts";
+import { type ContainerOwner, type Lease, ownerInWords } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { idleReservations } from "./capacity.ts";
 
@@ -47,7 +47,7 @@ export const inUse = (ranges: RangeSet, ip: Ip, lease: Lease | undefined) =>
     "address-unavailable",
     `requested IP address ${ip} is not available in range set ${describeSet(ranges)}`,
     {
-      details: `${ip} is ${lease?.state ?? "offered"}: ${describeOwner(lease?.owner)}`,
+      details: `${ip} is ${lease?.state ?? "offered"}: ${ownerInWords(lease?.owner)}`,
       hint: `cocoon-net why ${ip} shows its holder`,
     },
   );
@@ -64,7 +64,7 @@ export const notAllRequested = (wanted: readonly Ip[]) =>
 export const duplicate = (owner: ContainerOwner, held: readonly Lease[]) =>
   new BrokerError(
     "duplicate-attachment",
-    `${describeOwner(owner)} has been allocated to ${held.map((lease) => lease.ip).join(", ")}, duplicate allocation is not allowed`,
+    `${ownerInWords(owner)} has been allocated to ${held.map((lease) => lease.ip).join(", ")}, duplicate allocation is not allowed`,
     {
       hint: "send DEL before ADD, or leave out strict to get the same answer again",
     },
@@ -73,7 +73,7 @@ export const duplicate = (owner: ContainerOwner, held: readonly Lease[]) =>
 export const staleCall = (owner: ContainerOwner) =>
   new BrokerError(
     "stale-call",
-    `ADD of ${describeOwner(owner)} began before the DEL that has already been answered`,
+    `ADD of ${ownerInWords(owner)} began before the DEL that has already been answered`,
     {
       hint: "send a new ADD if the container should run",
     },

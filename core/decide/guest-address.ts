@@ -90,12 +90,12 @@ export function obstacleTo(
 ): string | undefined {
   if (!isOfPool(pool, ip)) return "the address is not in the pool";
   const offer = ledger.offer(ip);
-  if (offer !== undefined && offer.mac !== mac) return "the address is offered to another guest";
+  if (offer !== undefined && offer.mac !== mac) return "the address is offered to another VM";
   const lease = ledger.lease(ip);
   if (lease?.state !== "leased" && ledger.isWithheld(ip))
     return "another node holds the same block";
   if (!isReservedForIt && lease?.state !== "leased" && ledger.reservations.at(ip) !== undefined)
-    return "the address is reserved for another guest";
+    return "the address is reserved for another VM";
   if (lease === undefined) return undefined;
   if (isFloating(lease)) return "the address is shared by other VMs";
   // An offer ends only the cooling: a failed commit may have brought the holder back.

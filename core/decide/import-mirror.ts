@@ -4,7 +4,7 @@
 import type { Ip } from "#core/address/address.ts";
 import type { Decision } from "./effects.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
-import { type Lease, describeOwner, isOfGuest } from "#core/ledger/lease.ts";
+import { type Lease, ownerInWords, isOfGuest } from "#core/ledger/lease.ts";
 import { FAR_EXPIRY, QUARANTINE_SHARE, QUARANTINE_TIME } from "#core/limits.ts";
 import { placeholderMac } from "#core/ledger/mirror-entries.ts";
 import { isAllocatable, placeOfFamily, poolSize } from "#core/space/pool.ts";
@@ -90,7 +90,7 @@ function importEntry(importing: Importing, entry: MirrorEntry): string {
   if (lease.state === "quarantined" || lease.owner?.kind === "container")
     return isOurRow(lease, entry)
       ? "known"
-      : `${entry.ip} is listed for ${entry.mac} but belongs to ${describeOwner(lease.owner)}`;
+      : `${entry.ip} is listed for ${entry.mac} but belongs to ${ownerInWords(lease.owner)}`;
   if (isOfGuest(lease) && lease.owner.mac === entry.mac) {
     const until = guestsEnd(entry.expiry);
     if (until > lease.until) draft.put({ ...lease, until });

@@ -8,7 +8,7 @@ import {
   type GuestLease,
   type Lease,
   type Owner,
-  describeOwner,
+  ownerInWords,
   isOfGuest,
 } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
@@ -187,7 +187,7 @@ export function leasesOf(ledger: Ledger, pool: Pool, holder: ReservationHolder):
 /** A lease's holder for messages, with its VM or pod name. */
 export function describeUser(lease: Lease): string {
   const name = vmNameOf(lease) ?? lease.attachment?.podName;
-  return name === undefined ? describeOwner(lease.owner) : `${name}, ${describeOwner(lease.owner)}`;
+  return name === undefined ? ownerInWords(lease.owner) : `${name}, ${ownerInWords(lease.owner)}`;
 }
 
 function conflictAt(
@@ -210,7 +210,7 @@ export function occupantOf(ledger: Ledger, ip: Ip, own?: string): string | undef
   if (lease?.state === "quarantined") return "quarantined";
   if (lease?.sticky !== undefined) return `kept for the sticky name ${lease.sticky}`;
   const mac = ledger.offer(ip)?.mac;
-  return mac === undefined || mac === own ? undefined : `offered to guest ${mac}`;
+  return mac === undefined || mac === own ? undefined : `offered to VM ${mac}`;
 }
 
 export const cannotReserve = (ip: Ip, reason: string): BrokerError =>

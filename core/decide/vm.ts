@@ -144,15 +144,14 @@ export function decideBind(
   const found = ledger.foundWithMac(mac).find((lease) => lease.ip === ip);
   const mayMove = mode === "selecting" || mode === "rapid-commit" || found !== undefined;
   if (held !== undefined && held.ip !== ip && !mayMove) {
-    return refuse("the guest's lease is for another address");
+    return refuse("the VM's lease is for another address");
   }
   const reserved = reservedAddress(ledger, pool, mac, request.cocoon);
   const obstacle = reserved === ip ? undefined : obstacleTo(ledger, pool, mac, ip);
   if (obstacle !== undefined) return refuse(obstacle);
   // A running VM keeps its address. It moves to a new reservation when it next starts its network.
   const isRunning = held !== undefined && (mode === "renewing" || mode === "rebinding");
-  if ((reserved ?? ip) !== ip && !isRunning)
-    return refuse(`${reserved} is reserved for this guest`);
+  if ((reserved ?? ip) !== ip && !isRunning) return refuse(`${reserved} is reserved for this VM`);
   if (request.additional === true && isOfLastTenth(ledger, pool, ip))
     return refuse("the last tenth of the pool is kept for the first MAC of each port");
   const draft = new Draft(ledger);

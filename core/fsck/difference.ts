@@ -39,7 +39,7 @@ export const differenceKinds = {
       "two network namespaces, behind our bridge or of the recorded holder, have the same address of the pool",
   },
   "dhcp-differs": {
-    meaning: "the DHCP server would offer the guest a different address from this lease",
+    meaning: "the DHCP server would offer the VM a different address from this lease",
     mending: "the unused lease is released",
   },
   "outside-pool": {

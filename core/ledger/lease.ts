@@ -157,7 +157,11 @@ export const showsUse = (
   lease: Lease | undefined,
 ): boolean => offBridge === undefined || lease?.attachment?.identity?.ino === offBridge;
 
-/** The owner in words, for messages and tables. */
+/** The owner in a sentence. */
+export const ownerInWords = (owner: Owner | undefined): string =>
+  owner?.kind === "guest" ? `VM ${owner.mac}` : describeOwner(owner);
+
+/** The `owner` field of answers and tables. Programs read it. */
 export function describeOwner(owner: Owner | undefined): string {
   if (owner === undefined) return "nobody";
   switch (owner.kind) {

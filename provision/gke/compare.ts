@@ -45,20 +45,20 @@ export function compare(pool: PoolFile, observed: GkeObserved): readonly Differe
       lacking.length === 0
         ? ""
         : nic.aliasIpRanges.map(({ ipCidrRange }) => ipCidrRange).join(", ") || "none",
-      `guests cannot be reached: ${again}`,
+      `VMs cannot be reached: ${again}`,
       "origin",
     ),
     ...differ(
       `further alias ranges on ${nic.name} of ${instance.name}`,
       lackingOf(pool.blocks.flatMap(({ subnet, ips }) => (ips === undefined ? subnet : []))),
       "",
-      "their guests cannot be reached: restart the broker, which puts them back",
+      "their VMs cannot be reached: restart the broker, which puts them back",
     ),
     ...differ(
       `addresses from other nodes on ${nic.name} of ${instance.name}`,
       lackingOf(pool.blocks.flatMap(({ ips = [] }) => ips.map(singleRange))),
       "",
-      `their guests cannot be reached: cocoon-net move ADDRESS --to ${pool.nodeName} puts each back`,
+      `their VMs cannot be reached: cocoon-net move ADDRESS --to ${pool.nodeName} puts each back`,
     ),
     ...differ(
       `first alias range on ${nic.name}, which GKE gives to pods`,

@@ -215,7 +215,7 @@ function agentStep({ agent, provisioning }: GkeObserved): GkeStep {
     ...step,
     action: "write",
     work: { kind: GUEST_AGENT },
-    detail: `[IpForwarding] ip_aliases = false, other keys unchanged; then restart ${agent.units.join(" and ")}, whose local route would swallow the guests' packets`,
+    detail: `[IpForwarding] ip_aliases = false, other keys unchanged; then restart ${agent.units.join(" and ")}, whose local route would swallow the VMs' packets`,
   };
 }
 
@@ -231,7 +231,7 @@ function warningsOf(goal: Goal, { nic, rangeName }: GkeObserved, made: boolean):
   const usable = guestAddresses(goal.subnet);
   if (usable < goal.poolSize)
     warnings.push(
-      `${formatPrefix(goal.subnet)} has ${usable} addresses for guests, fewer than the ${goal.poolSize} wanted`,
+      `${formatPrefix(goal.subnet)} has ${usable} addresses for VMs, fewer than the ${goal.poolSize} wanted`,
     );
   if (goal.growing && usable > MOST_PODS)
     warnings.push(

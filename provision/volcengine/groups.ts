@@ -54,7 +54,7 @@ export function mixtureWarning(staying: readonly ObservedInterface[]): readonly 
   );
   if (first === undefined || other === undefined) return [];
   return [
-    `interface ${first.id} is in security group ${first.groups.join(" ")}, and ${other.id} in ${other.groups.join(" ")}: not all guests of this node can be reached alike`,
+    `interface ${first.id} is in security group ${first.groups.join(" ")}, and ${other.id} in ${other.groups.join(" ")}: not all VMs of this node can be reached alike`,
   ];
 }
 

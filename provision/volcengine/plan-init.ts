@@ -108,7 +108,7 @@ function planIngress(goal: Goal, observed: VolcengineObserved): IngressPlan {
         steps.push(keepStep(`keep-ingress/${subject}`, target, `lets ${cidr} in`));
       else if (ingress.kind === "dropped")
         warnings.push(
-          `${target} drops traffic inside the VPC (${ingress.rule}): guests cannot be reached from other hosts; remove that rule or give it a higher number`,
+          `${target} drops traffic inside the VPC (${ingress.rule}): VMs cannot be reached from other hosts; remove that rule or give it a higher number`,
         );
       else if (goal.authorizeVpcIngress) {
         const detail = `let ${cidr} in, all protocols (this widens the group for everything in it)`;
@@ -116,7 +116,7 @@ function planIngress(goal: Goal, observed: VolcengineObserved): IngressPlan {
         steps.push(stepOf(subject, { action: "update", target, detail }, work));
       } else
         warnings.push(
-          `${target} does not let ${cidr} in: guests cannot be reached from other hosts; run init with --authorize-vpc-ingress, or: ${authorizeCommand(group.id, block)}`,
+          `${target} does not let ${cidr} in: VMs cannot be reached from other hosts; run init with --authorize-vpc-ingress, or: ${authorizeCommand(group.id, block)}`,
         );
     }
   return { steps, warnings };

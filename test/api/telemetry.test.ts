@@ -34,12 +34,12 @@ function start(level: LogLevel = "debug") {
 }
 
 const all: readonly [BusinessEvent, level: string, text: string][] = [
-  [bound, "info", "10.88.100.7 given to guest 52:54:00:00:00:07"],
-  [{ ...bound, renewed: true }, "debug", "10.88.100.7 renewed by guest 52:54:00:00:00:07"],
+  [bound, "info", "10.88.100.7 given to VM 52:54:00:00:00:07"],
+  [{ ...bound, renewed: true }, "debug", "10.88.100.7 renewed by VM 52:54:00:00:00:07"],
   [
     { event: "lease.released", ip: address, owner: guest, reason: "expired" },
     "info",
-    "10.88.100.7 released by guest 52:54:00:00:00:07 (expired)",
+    "10.88.100.7 released by VM 52:54:00:00:00:07 (expired)",
   ],
   [
     { event: "lease.released", ip: address, reason: "route-failed" },
@@ -65,7 +65,7 @@ const all: readonly [BusinessEvent, level: string, text: string][] = [
   [
     { event: "cooling.requested", ip: address, pool: "node", owner: guest, last: "nobody" },
     "info",
-    "guest 52:54:00:00:00:07 asked for it, last held by nobody",
+    "VM 52:54:00:00:00:07 asked for it, last held by nobody",
   ],
   [{ event: "pool.exhausted", pool: "node" }, "warn", "no address is free in pool node"],
   [

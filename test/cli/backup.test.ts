@@ -119,7 +119,7 @@ test("an address that was given away since is told, and stays or is nobody's onl
   expect(refused.err).toContain(
     `nothing was changed: ${A} of container container-${A} eth0 (pods)`,
   );
-  expect(refused.err).toContain(`guest ${mac}`);
+  expect(refused.err).toContain(`VM ${mac}`);
   expect(await node.leases()).toEqual([guest]);
   expect(await node.files()).not.toContainEqual(expect.stringContaining("replaced"));
   expect((await node.run("restore", node.copy, "--yes")).code).toBe(0);

@@ -101,7 +101,7 @@ test("the guest agent's local route, and not another's", async () => {
   const [finding] = await found("guest agent");
   expect(finding).toMatchObject({
     state: "problem",
-    detail: `its local route ${SUBNET} swallows the guests' packets`,
+    detail: `its local route ${SUBNET} swallows the VMs' packets`,
     symptom: expect.stringContaining("cannot be reached"),
   });
   const remedy = /by hand: (ip route del .*)$/.exec(finding?.remedy ?? "")?.[1] ?? "";

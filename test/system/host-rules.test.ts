@@ -30,7 +30,7 @@ describe.each(["nft", "legacy"] as const)("iptables-%s", (backend) => {
     const { problems } = await applyNode(network, node.ports);
     expect(two.pings(OUTSIDE)).toBe(false);
     expect(problems.map(({ error }) => error.message)).toEqual([
-      expect.stringMatching(/"-j REJECT .*" in FORWARD stops guests' packets/),
+      expect.stringMatching(/"-j REJECT .*" in FORWARD stops VMs' packets/),
     ]);
   });
 

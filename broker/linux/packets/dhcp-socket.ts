@@ -208,7 +208,7 @@ function boundTo(bridge: string, allowRelay: boolean): number {
         "foreign-bridge",
         `${bridge} is not a bridge; DHCP is served on bridges alone`,
         {
-          hint: "name the bridge that guests are plugged into with --bridge",
+          hint: "name the bridge that VMs are plugged into with --bridge",
         },
       );
     // The device first: bound before it, the port would be taken on every link for a moment.

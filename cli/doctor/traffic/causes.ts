@@ -125,7 +125,7 @@ async function routeCause(route: Route, bridge: string): Promise<Cause> {
     route.out === "" ? `no route from ${from} to ${to} (${text})` : `the route ${text}`;
   return {
     text: `the node has ${answer}${because.length === 0 ? "" : `, by ${because.join("; ")}`}`,
-    remedy: `check \`ip rule\` and \`ip route show table all\`; guests' addresses must lead to ${bridge}`,
+    remedy: `check \`ip rule\` and \`ip route show table all\`; VMs' addresses must lead to ${bridge}`,
   };
 }
 

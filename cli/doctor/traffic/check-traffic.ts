@@ -188,7 +188,7 @@ async function blockingSettings(
 async function resolveTarget(text: string): Promise<Remote> {
   const refuse = (reason: string) =>
     new BrokerError("invalid-request", `--to ${text}: ${reason}`, {
-      hint: "name an IPv4 server that guests should reach, such as --to 192.0.2.10:443",
+      hint: "name an IPv4 server that VMs should reach, such as --to 192.0.2.10:443",
     });
   const [, host, port] = /^([\w.-]+):(\d{1,5})$/.exec(text) ?? [];
   if (host === undefined || Number(port) < 1 || Number(port) > 65_535)

@@ -35,7 +35,7 @@ export async function otherNodes(central: CentralStore, own: string): Promise<Ot
     left === 0
       ? "the cluster has no other node"
       : `${left} of ${others.length} nodes are not tested: a run takes ${MAX_NODES} at random, and only those on platform local with a recorded address`,
-    "to test a guest of another node, pass --to HOST:PORT",
+    "to test a VM of another node, pass --to HOST:PORT",
   );
   return { gateways, skipped: [{ ...finding, check: "other nodes" }] };
 }
