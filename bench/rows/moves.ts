@@ -16,10 +16,10 @@ import { WAIT_LIMIT_MS, waitFor } from "#test/kit/wait-for.ts";
 
 const OUTAGE = "from the old tap's end to the first answer, ms";
 const ROUTED = "from a node's keys to its route, ms";
-const MEMORY = "more memory than without peers, MiB";
-const WRITES = "writes of an idle broker in a minute";
-/** Until a broker has collected its garbage. */
-const REST: Millis = 60 * SECOND;
+const MEMORY = "more memory than a broker of the same age without peers, MiB";
+const WRITES = "writes of an idle broker in 90 s";
+/** A broker collects its garbage at most a minute after its last work. */
+const REST: Millis = 90 * SECOND;
 /** Two keys each, and etcd takes 128 operations. */
 const BATCH = 50;
 
@@ -49,13 +49,13 @@ async function migrations(dist: string): Promise<Subject> {
   };
 }
 
-/** One real broker. The other nodes are their blocks and addresses in the store. */
+/** One real broker. The other nodes are the keys that it follows: their blocks and addresses. A second broker has a cluster to itself. */
 async function manyPeers(dist: string): Promise<Subject> {
   await using undo = new AsyncDisposableStack();
   const parent = "10.64.0.0/13";
-  const { nodes, site, store } = undo.use(
-    await localCluster("etcd", [["--follow"]], { dist, parent }),
-  );
+  const start = async () => undo.use(await localCluster("etcd", [["--follow"]], { dist, parent }));
+  const { nodes, site, store } = await start();
+  const control = (await start()).nodes[0]!.broker;
   const { namespace, broker } = nodes[0]!;
   const own = JSON.parse(await nodes[0]!.cocoonNet("nodes", "-o", "json"))[0].subnets[0];
   await namespace.exec(["ip", "address", "add", "172.16.255.254/16", "dev", "eth0"]);
@@ -84,14 +84,15 @@ async function manyPeers(dist: string): Promise<Subject> {
     });
     return etcdctl(["txn"], `\n${puts.join("")}\n\n`);
   };
-  const memory = () => residentMemory(broker.pid());
-  await delay(REST);
-  const alone = memory();
   while (count < NODES) await join(BATCH);
-  await waitFor(() => nodes[0]!.via(blocks[NODES - 1]!), { what: "the routes" });
+  const routes = () => namespace.exec(["ip", "route", "show", "proto", "204"]);
+  await waitFor(async () => (await routes()).split(" via ").length > NODES, { what: "the routes" });
   const before = await revision();
   await delay(REST);
-  const atRest = { [MEMORY]: memory() - alone, [WRITES]: (await revision()) - before };
+  const atRest = {
+    [MEMORY]: residentMemory(broker.pid()) - residentMemory(control.pid()),
+    [WRITES]: (await revision()) - before,
+  };
   const monitor = undo.use(namespace.spawn(["ip", "monitor", "route"]));
   const kept = undo.move();
   return {
