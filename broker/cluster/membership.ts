@@ -5,6 +5,7 @@ import { BrokerError, asError, inWords, toBrokerError } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import { type Task, pause, runTasks } from "#broker/task.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
+import { closeOnStop } from "#cluster/close-on-stop.ts";
 import { type LoopOptions, type Loops, createLoops } from "./member-loops.ts";
 import type { Joined } from "./joined.ts";
 import { MemberReconciler } from "./member-reconciler.ts";
@@ -68,6 +69,7 @@ export function createMembership(options: MembershipOptions): Membership {
   async function connect(signal: AbortSignal): Promise<void> {
     const central = await options.open();
     await using _store = central.store;
+    using _limit = closeOnStop(central.store, signal);
     loops = createLoops(central, reconciler, options);
     try {
       await runTasks(loops.tasks, signal);

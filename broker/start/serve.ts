@@ -42,9 +42,14 @@ export async function serve(node: ReadyNode, signal: AbortSignal): Promise<void>
   await page?.begin(signal);
   health.notServing = undefined;
   const listening = [metricsDoor, ...(page ? [page] : [])];
+  // The tasks may take seconds to end, and the API answers until then.
+  const stopping = (): void => {
+    health.notServing = "stopping";
+    notifier.stopping();
+  };
+  if (signal.aborted) stopping();
+  else signal.addEventListener("abort", stopping, { once: true });
   await runTasks([...node.tasks, node.history, announcement(node), ...listening], signal);
-  health.notServing = "stopping";
-  notifier.stopping();
 }
 
 /** Runtimes call as soon as they find the conflist. Writing it runs the CNI plugins, so DHCP does not wait for it. */

@@ -7,6 +7,7 @@ import type { ReclaimEvent } from "#core/events.ts";
 import type { Clock } from "#core/ports.ts";
 import { SECOND } from "#core/time.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
+import { closeOnStop } from "#cluster/close-on-stop.ts";
 import { readRules } from "#cluster/cluster-settings.ts";
 import type { Condition, Session } from "#cluster/store.ts";
 import type { CloudHands } from "./cloud-hands.ts";
@@ -39,6 +40,7 @@ export const createReclaimer = (options: ReclaimerOptions): Reclaimer => ({
       try {
         const central = await options.open();
         await using store = central.store;
+        using _limit = closeOnStop(store, signal);
         const { session: seconds } = (await readRules(central)).thresholds;
         const session = await store.session(seconds);
         const stop = AbortSignal.any([signal, session.ended]);

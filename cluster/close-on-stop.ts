@@ -1,0 +1,22 @@
+// Limits how long a process that is told to stop waits for a store that does not answer.
+
+import { type Millis, SECOND } from "#core/time.ts";
+import type { Store } from "./store.ts";
+
+/** A working store ends the last calls and the session well within this time. Otherwise the session expires. */
+const STOP_LIMIT: Millis = 2 * SECOND;
+
+/** Closes the store soon after the signal aborts, which fails the calls that still wait. Dispose the result before the store. */
+export function closeOnStop(store: Store, signal: AbortSignal): Disposable {
+  let timer: NodeJS.Timeout | undefined;
+  const close = (): void => void store[Symbol.asyncDispose]().then(undefined, () => undefined);
+  const wait = (): void => void (timer = setTimeout(close, STOP_LIMIT));
+  if (signal.aborted) wait();
+  else signal.addEventListener("abort", wait, { once: true });
+  return {
+    [Symbol.dispose]() {
+      signal.removeEventListener("abort", wait);
+      clearTimeout(timer);
+    },
+  };
+}
