@@ -19,6 +19,8 @@ export const blockAnswer = z.object({
   steps: z.array(z.string()),
   /** Addresses of the pool now. */
   size: z.number(),
+  /** The other nodes of the cluster route the block by themselves. */
+  routedByNodes: z.optional(z.boolean()),
 });
 export type BlockAnswer = z.infer<typeof blockAnswer>;
 

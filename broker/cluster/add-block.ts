@@ -10,6 +10,7 @@ import { poolSize } from "#core/space/pool.ts";
 import { furtherBlocks, reserveBlocks, reserveNamed } from "#cluster/growth/further-blocks.ts";
 import { type PoolRecord, join } from "#cluster/growth/growth-saga.ts";
 import { withBlocks, withoutBlocks } from "#cluster/growth/recorded-blocks.ts";
+import { readCluster } from "#cluster/cluster-settings.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import { type CloudHands, type NodeMachine, openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import type { PoolFile } from "#state/pool-file.ts";
@@ -77,6 +78,10 @@ async function addBlock(
   const { machine } = machineOf(file);
   if (named !== undefined && machine !== undefined) await refuseForeignAlias(file, named, signal);
   const steps = [...(joined ? ["store"] : []), ...(machine ? ["cloud"] : []), "pool.json"];
+  const routedByNodes =
+    joined !== undefined &&
+    !isCloud(file.platform) &&
+    (await readCluster(joined.central)).config.routes === true;
   const block = joined === undefined || dryRun ? named : await claim(joined, file, named);
   if (dryRun || block === undefined) return answer(block, steps);
 
@@ -100,7 +105,7 @@ async function addBlock(
       );
   }
   node.telemetry.record({ event: "pool.grown", blocks: [subnet] });
-  return answer(block, steps);
+  return { ...answer(block, steps), ...(routedByNodes && { routedByNodes }) };
 }
 
 /** Also cancels the block's removal. */

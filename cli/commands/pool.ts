@@ -83,7 +83,7 @@ function removalInWords({ subnet, dryRun, removed, leased, size }: RemovalAnswer
 }
 
 function inWords(
-  { subnet = "a free block", dryRun, steps, size }: BlockAnswer,
+  { subnet = "a free block", dryRun, steps, size, routedByNodes }: BlockAnswer,
   attached: boolean,
 ): string {
   if (steps.length === 0) return `The pool already has ${subnet}.\n`;
@@ -91,6 +91,8 @@ function inWords(
   const routing =
     attached || steps.includes("cloud")
       ? ""
-      : `Other hosts need a route for ${subnet} to this node.\n`;
+      : routedByNodes === true
+        ? "The other nodes route the block by themselves.\n"
+        : `Other hosts need a route for ${subnet} to this node.\n`;
   return `Added ${subnet} (${steps.join(", ")}). The pool now has ${size} addresses.\n${routing}`;
 }
