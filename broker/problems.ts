@@ -93,6 +93,7 @@ const PROBLEMS = {
   "peer-routes-failed": VARIES,
   settings: VARIES,
   "setup-copy": VARIES,
+  "unrouted-addresses": VARIES,
   "vm-names": VARIES,
   "store-behind": VARIES,
   "store-space": VARIES,

@@ -1,10 +1,17 @@
 // The cluster's own settings: made once, read by every node, changed without leaving a node outside.
 
-import { type Prefix, containsPrefix, formatPrefix } from "#core/address/prefix.ts";
+import {
+  type Prefix,
+  containsPrefix,
+  formatPrefix,
+  isSingle,
+  prefixAddress,
+} from "#core/address/prefix.ts";
 import { rangesFault, strandedBy } from "#core/cluster/cluster-ranges.ts";
 import type { Block } from "#core/cluster/membership.ts";
 import { type ReclaimRules, USUAL_RULES } from "#core/cluster/reclaim-rules.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
+import { isCloud } from "#core/platforms.ts";
 import type { Keys } from "./keys.ts";
 import type { CentralStore } from "./central-store.ts";
 import { keepPoolsOffBlocks } from "./pools-apart.ts";
@@ -99,18 +106,44 @@ export async function readRules({ store, keys }: CentralStore): Promise<ReclaimR
   return "value" in read ? read.value : USUAL_RULES;
 }
 
-/** Throws `address-unavailable` with the nodes whose blocks would lie outside the ranges, or in a reserved one. */
+/** Throws `address-unavailable` with the blocks that would lie outside the ranges or in a reserved one, or would lose their route. */
 export function refuseStranding(
   before: ClusterConfig,
   after: ClusterConfig,
   blocks: readonly Block[],
 ): void {
+  refuseUnrouting(before, after, blocks);
   const stranded = strandedBy(before, after, blocks);
   if (stranded.length === 0) return;
   throw new BrokerError(
     "address-unavailable",
     `the new ranges would leave out ${inWords(stranded)}; nothing was changed`,
     { hint: "keep the ranges that contain nodes; cocoon-net nodes lists the blocks in use" },
+  );
+}
+
+/** A moved address is reached only by the nodes' own routes: a route for its subnet leads to the wrong node. */
+function refuseUnrouting(
+  before: ClusterConfig,
+  after: ClusterConfig,
+  blocks: readonly Block[],
+): void {
+  if (before.routes !== true || after.routes === true || isCloud(before.platform)) return;
+  const singles = blocks.filter(({ prefix }) => isSingle(prefix));
+  if (singles.length === 0) return;
+  const commands = singles.slice(0, MAX_NAMED).map(({ prefix }) => {
+    const home = blocks.find((one) => !isSingle(one.prefix) && containsPrefix(one.prefix, prefix));
+    return home && `cocoon-net move ${prefixAddress(prefix)} --to ${home.node}`;
+  });
+  const homeless = commands.includes(undefined)
+    ? ["an address whose subnet has no node stays until its own node is forgotten"]
+    : [];
+  throw new BrokerError(
+    "address-unavailable",
+    `without routes, moved addresses would be cut off: ${inWords(singles)}; nothing was changed`,
+    {
+      hint: `stop their VMs or migrate them back, then return each address to its subnet's node: ${[...commands.flatMap((one) => one ?? []), ...homeless].join("; ")}`,
+    },
   );
 }
 

@@ -1,5 +1,6 @@
 // The blocks that are not routed, as `status` and `doctor` show them: one report for each reason.
 
+import type { Ip } from "#core/address/address.ts";
 import { formatPrefix } from "#core/address/prefix.ts";
 import type { Unrouted, UnroutedReason } from "#core/cluster/peer-routes.ts";
 import type { ProblemReport } from "#broker/telemetry/health.ts";
@@ -41,6 +42,18 @@ const WORDINGS: Readonly<Record<UnroutedReason, Wording>> = {
     next: `the network needs the route ${block} via ${address}; cocoon-net nodes -o wide lists every node's address`,
   }),
 };
+
+/** For the addresses that have moved to or from this node, while routes are off. */
+export function movedWithoutRoutes(ips: readonly Ip[]): ProblemReport | undefined {
+  if (ips.length === 0) return undefined;
+  const more = ips.length > MAX_NAMED ? ` and ${ips.length - MAX_NAMED} more` : "";
+  return {
+    what: `moved addresses have no route: ${ips.slice(0, MAX_NAMED).join(", ")}${more}`,
+    why: "they live on another node than their subnet, and routes between nodes are off",
+    next: "cocoon-net cluster edit --routes on",
+    severity: "problem",
+  };
+}
 
 export function unroutedReports(unrouted: readonly Unrouted[]): readonly ProblemReport[] {
   return [...Map.groupBy(unrouted, ({ reason }) => reason).values()].flatMap((group) => {
