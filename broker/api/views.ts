@@ -2,6 +2,7 @@
 
 import { assignedNameOf } from "#core/ledger/lease-name.ts";
 import { type Ip, type Mac, ipToNumber } from "#core/address/address.ts";
+import { countQuarantined, isHandedOver } from "#core/ledger/handed-over.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { type Lease, type Owner, describeOwner } from "#core/ledger/lease.ts";
 import { idleReservations } from "#core/decide/capacity.ts";
@@ -19,6 +20,8 @@ import type { AddressAnswer, LeaseAnswer, PoolStatus } from "#api/contract.ts";
 export type PortOf = (mac: Mac) => string | undefined;
 
 export type StateOf = (lease: Lease) => VmState | undefined;
+
+const HANDED_OVER = "it has moved to another node, or was removed from the pool";
 
 /** What people call the holder. The host name comes last, because the guest chooses it. */
 export function nameOf(lease: Lease): string | undefined {
@@ -82,7 +85,7 @@ export function* leaseViews(
   stateOf?: StateOf,
 ): Iterable<LeaseAnswer> {
   for (const lease of ledger.leases())
-    if (standingOffer(ledger, lease.ip) === undefined)
+    if (standingOffer(ledger, lease.ip) === undefined && !isHandedOver(pool, lease))
       yield leaseView(ledger, lease, ahead, portOf, stateOf);
   for (const { ip } of ledger.offers.all()) {
     const offer = standingOffer(ledger, ip);
@@ -98,10 +101,9 @@ function standingOffer(ledger: Ledger, ip: Ip): Offer | undefined {
 
 export function poolView(ledger: Ledger, pool: Pool): PoolStatus {
   const size = pool.sets.reduce((sum, set) => sum + poolSize(set), 0n);
-  const [leased, recorded, quarantined] = (["leased", "cooling", "quarantined"] as const).map(
-    (state) => ledger.count(pool.name, state),
-  ) as [number, number, number];
-  let [offered, cooling] = [0, recorded];
+  const leased = ledger.count(pool.name, "leased");
+  const quarantined = countQuarantined(ledger, pool);
+  let [offered, cooling] = [0, ledger.count(pool.name, "cooling")];
   for (const { ip } of ledger.offers.all()) {
     if (standingOffer(ledger, ip) === undefined) continue;
     offered++;
@@ -144,6 +146,7 @@ export function addressView(
   stateOf?: StateOf,
 ): Pick<AddressAnswer, "ip" | "pool" | "excluded" | "lease" | "reservedFor"> {
   const lease = ledger.lease(ip);
+  if (lease !== undefined && isHandedOver(pool, lease)) return { ip, excluded: HANDED_OVER };
   const offer = standingOffer(ledger, ip);
   const excluded = lease === undefined ? exclusion(pool, ip) : undefined;
   const shown =

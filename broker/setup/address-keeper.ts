@@ -1,7 +1,7 @@
 // Task: takes up the addresses that pool.json lists as soon as the file changes: new ones are given, gone ones are not.
 
 import type { Ip } from "#core/address/address.ts";
-import { containsIp, parsePrefix } from "#core/address/prefix.ts";
+import { type Prefix, containsIp, parsePrefix } from "#core/address/prefix.ts";
 import type { Pool } from "#core/address/range.ts";
 import type { Lease } from "#core/ledger/lease.ts";
 import { type Change, ipOfKey } from "#core/ledger/record.ts";
@@ -26,6 +26,7 @@ const SHOWN = 16;
 /** The node's pool, whose ranges follow pool.json: to be read at each use. */
 export interface ServedPool extends Pool {
   sets: Pool["sets"];
+  draining?: readonly Prefix[];
 }
 
 export interface AddressKeeperOptions {
@@ -73,6 +74,9 @@ export function createAddressKeeper(options: AddressKeeperOptions): AddressKeepe
       const prefix = block.draining === true ? parsePrefix(block.subnet) : undefined;
       return prefix ? { ...block, ips: leased.filter((ip) => containsIp(prefix, ip)) } : block;
     });
+    pool.draining = blocks.flatMap(
+      (block) => (block.draining === true && parsePrefix(block.subnet)) || [],
+    );
     draining = new Set(blocks.flatMap((block) => (block.draining === true && block.ips) || []));
     return poolOf({ ...wanted, blocks }, path);
   }
