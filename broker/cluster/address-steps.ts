@@ -21,6 +21,7 @@ import { hasAddress, homeOf, poolWith, poolWithout } from "#state/pool-address.t
 import type { PoolFile } from "#state/pool-file.ts";
 import type { LeaseMirror } from "./lease-mirror.ts";
 import type { MovePorts } from "./move-ports.ts";
+import { type ChangePool, inBatches } from "./pool-batches.ts";
 
 /** One wait lasts so long at most, and checks this often. */
 const [SERVED, GLANCE]: readonly [Millis, Millis] = [100, 2];
@@ -43,8 +44,7 @@ export interface AddressStepOptions {
   readonly leasing: MovesLedger;
   /** As it is served now: it follows pool.json. */
   readonly pool: Pool;
-  /** Changes pool.json; undefined leaves it as it is. */
-  readonly changePool: (change: (pool: PoolFile) => PoolFile | undefined) => Promise<void>;
+  readonly changePool: ChangePool;
   readonly mirror: Pick<LeaseMirror, "note">;
   readonly ports: Pick<MovePorts, "isPresent" | "macOnPort" | "left" | "arrived">;
   readonly hasJustLeft: (mac: Mac) => boolean;
@@ -57,11 +57,12 @@ type Unreachable = (node: string) => Promise<string | undefined> | undefined;
 export function addressSteps(options: AddressStepOptions) {
   const { leasing, pool, ports, ahead } = options;
   const { ledger } = leasing;
+  const changePool = inBatches(options.changePool);
 
   /** What is served is behind it for a moment. */
   async function readPool(): Promise<PoolFile | undefined> {
     let found: PoolFile | undefined;
-    await options.changePool((file) => void (found = file));
+    await changePool((file) => void (found = file));
     return found;
   }
 
@@ -93,7 +94,7 @@ export function addressSteps(options: AddressStepOptions) {
   async function drop(ip: Ip): Promise<void> {
     const isKnown = isOfPool(pool, ip) || ledger.lease(ip)?.state === "leased";
     if (!isKnown && !(await inPoolFile(ip, hasAddress))) return;
-    await options.changePool((file) => poolWithout(file, ip));
+    await changePool((file) => poolWithout(file, ip));
     await handOver(ip, ledger.lease(ip)?.mac, false);
     for (let waits = 0; waits < DROP_WAITS && isOfPool(pool, ip); waits++) await poolChange([ip]);
   }
@@ -110,7 +111,7 @@ export function addressSteps(options: AddressStepOptions) {
     const onPort = lease?.state === "leased" ? await ports.macOnPort(lease) : undefined;
     let home = move.home;
     let refused: string | undefined;
-    await options.changePool((file) => {
+    await changePool((file) => {
       home = homeOf(file, ip) ?? home;
       const rest = poolWithout(file, ip);
       const facts = {
@@ -126,9 +127,10 @@ export function addressSteps(options: AddressStepOptions) {
     const needsBlock = isClaimed(move) && (follows !== undefined || lease?.state === "leased");
     const outcome = await handOver(ip, onPort ?? lease?.mac, needsBlock);
     if (outcome !== "ended") {
-      await options.changePool((file) => poolWith(file, ip, home));
+      await changePool((file) => poolWith(file, ip, home));
       return { refused: KEPT[outcome] };
     }
+    if (isOfPool(pool, ip)) await poolChange([ip]);
     if (isOfPool(pool, ip)) return undefined;
     ports.left(ip);
     const reservation = ledger.reservations.at(ip);
@@ -162,7 +164,7 @@ export function addressSteps(options: AddressStepOptions) {
       ports.arrived(lease.mac, ip, home.gateway);
     if (reservedFor !== undefined)
       await leasing.submit("RESERVE", (state) => decideTakeReservation(state, ip, reservedFor));
-    await options.changePool((file) => poolWith(file, ip, home));
+    await changePool((file) => poolWith(file, ip, home));
     if (!isOfPool(pool, ip)) return false;
     const held = ledger.lease(ip);
     // While it was not in the pool, nothing of it was noted.

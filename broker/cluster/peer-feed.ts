@@ -3,7 +3,7 @@
 import { type Prefix, containsIp, formatPrefix, overlaps } from "#core/address/prefix.ts";
 import type { HostRouting, Peer, PeerList } from "#core/cluster/peer-routes.ts";
 import { BrokerError } from "#core/errors.ts";
-import { HOUR, type Millis } from "#core/time.ts";
+import { HOUR } from "#core/time.ts";
 import { createKeeper } from "#broker/keeper.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { type Keys, parseBlock } from "#cluster/keys.ts";
@@ -15,8 +15,6 @@ import { settle } from "#cluster/settle.ts";
 import { MAX_PAGE } from "#cluster/store.ts";
 import type { Feed } from "./feed.ts";
 import { valueIn } from "./own-keys.ts";
-
-const SETTLE: Millis = 10;
 
 export interface PeerFeedOptions {
   readonly node: string;
@@ -96,7 +94,6 @@ export function createPeerFeed(connection: Connection, options: PeerFeedOptions)
     name: "peers",
     // The first subscription asks for the first look.
     first: HOUR,
-    settle: SETTLE,
     // The control loop reports a failing store, and the keeper tries again.
     trouble: () => undefined,
     async look() {
