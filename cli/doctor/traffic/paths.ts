@@ -12,6 +12,16 @@ export interface PathName {
 export interface Path extends PathName {
   readonly source: Endpoint;
   readonly destination: Endpoint | Remote;
+  /** Set where the destination is another node's gateway. */
+  readonly peer?: PeerGateway;
+}
+
+export interface PeerGateway {
+  readonly node: string;
+  readonly ip: Ip;
+  /** The node's own address, and the block of the gateway in CIDR notation. */
+  readonly address: string;
+  readonly block: string;
 }
 
 export const LOCAL_PATHS: readonly PathName[] = [

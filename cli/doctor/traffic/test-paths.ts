@@ -33,18 +33,21 @@ const STATES = {
 export interface PathFinding extends Finding, PathName {
   /** `blocked`: by our settings. `leaks`: it passes although a setting should block it. */
   readonly result: keyof typeof STATES;
+  /** The other node whose gateway is the destination. */
+  readonly node?: string;
 }
 
 export const pathFinding = (
-  { from, to }: PathName,
+  { from, to, peer }: PathName & Pick<Path, "peer">,
   result: PathFinding["result"],
   detail: string,
   remedy = "",
 ): PathFinding => ({
-  check: `${from} to ${to}`,
+  check: `${from} to ${peer?.node ?? to}`,
   state: STATES[result],
   from,
   to,
+  ...(peer && { node: peer.node }),
   result,
   detail,
   remedy,
