@@ -22,6 +22,8 @@ export interface DepartureOptions {
   readonly isPresent: (mac: Mac) => boolean;
   /** The address of the MAC's DHCP lease, if it can move. */
   readonly addressOf: (mac: Mac) => Ip | undefined;
+  /** The MACs that ran until this broker's predecessor ended a moment ago. A port that is gone now has just gone. */
+  readonly ranJustBefore?: readonly Mac[];
   /** Never steps back. */
   readonly now: () => Millis;
 }
@@ -35,6 +37,10 @@ export interface DepartureList extends Keeper {
 export function listDepartures(options: DepartureOptions): DepartureList {
   const { now, isPresent, addressOf } = options;
   const running = new Map<Mac, Ip>();
+  for (const mac of options.ranJustBefore ?? []) {
+    const ip = addressOf(mac);
+    if (ip !== undefined) running.set(mac, ip);
+  }
   const left = new Map<Mac, { readonly ip: Ip; until: Millis }>();
   let written: { readonly joined: Joined; readonly text: string | undefined } | undefined;
   /** The key's own session. A broker that stops leaves it open, so that the list outlives a short restart. */

@@ -9,8 +9,12 @@ export interface MovePorts {
   macOnPort(lease: Lease): Promise<Mac | undefined>;
   /** Whether the MAC is the first on a VM's port. */
   isNewcomer(mac: Mac): boolean | Promise<boolean>;
-  /** Calls back when a MAC's port or lease may have changed, and when a MAC without a lease sends. */
-  watch(listener: (mac: Mac) => void): void;
+  /** The name of the running port on which the MAC is. */
+  portName(mac: Mac): string | undefined;
+  /** The MACs that had a running port when the last broker ended, if that was a moment ago. */
+  ranJustBefore(): readonly Mac[];
+  /** Calls back when a MAC's port or lease may have changed, and with `source` when it sends from an address without a lease. */
+  watch(listener: (mac: Mac, source?: Ip) => void): void;
   /** The address has left. Its neighbours must now send to the bridge. */
   left(ip: Ip): void;
   /** The VM's address has come. Its ARP cache still has the old node's bridge. */

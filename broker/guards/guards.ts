@@ -25,7 +25,7 @@ import { PortGuards } from "./port-guards.ts";
 import { PortProblems } from "./port-problems.ts";
 import { createPortWatch } from "./port-watch.ts";
 import { RequestPorts } from "./request-ports.ts";
-import { recallPorts, scanPool } from "./running-vms.ts";
+import { ranJustBefore, recallPorts, scanPool } from "./running-vms.ts";
 import { type RuleSources, rulesOf } from "./wanted-rules.ts";
 
 /** A table that another process changed is repaired within this time. */
@@ -66,6 +66,8 @@ export interface Guards extends Task, Presence {
   scan(signal: AbortSignal): ReturnType<typeof scanPool>;
   /** Writes the tables. Call it when the bridge exists, and before DHCP is served. */
   start(answers?: readonly ArpAnswer[]): Promise<void>;
+  /** After `start`: the MACs that had a running port when the last broker ended, if that was a moment ago. */
+  ranJustBefore(): readonly Mac[];
   /** The node's blocks may have changed. */
   touch(): void;
 }
@@ -103,6 +105,12 @@ export function createGuards(options: GuardsOptions): Guards {
   });
   const grants = new Grants(bridge, tables);
   tables.put("boot", [element(guardSets.boot, kernel.boot)]);
+  let ranBefore: readonly Mac[] = [];
+  /** Tells the next broker how old the sets are. The caller syncs. */
+  function markAlive(): void {
+    if (rules.isInCluster === true)
+      tables.put("alive", [element(guardSets.alive, Math.floor(now() / SECOND) >>> 0)]);
+  }
   /** Reads the host's settings again, and writes the tables if necessary. */
   function repair(retry?: boolean): Promise<void> {
     rules = { ...rulesOf(options, links.bridge?.mac), grants: grants.rules };
@@ -156,6 +164,7 @@ export function createGuards(options: GuardsOptions): Guards {
       // Without the log, no dropped frame tells that a peer's MAC has changed.
       for (const { index } of kernel.logs === undefined ? links.all() : [])
         if (ports.pinnedMac(index) !== undefined) links.refresh(index);
+      markAlive();
       ports.sweep();
       await repair();
       await floods.report();
@@ -226,6 +235,8 @@ export function createGuards(options: GuardsOptions): Guards {
     async start(answers = []) {
       await bridge.additional.load().catch(trouble);
       links.readAll();
+      if (rules.isInCluster === true) ranBefore = ranJustBefore(kernel, now());
+      markAlive();
       recallPorts(ports, kernel, answers, now());
       rules = rulesOf(options, links.bridge?.mac);
       // The flags of running VMs stay as they are until the tables are written.
@@ -236,9 +247,11 @@ export function createGuards(options: GuardsOptions): Guards {
       ports.sync();
       await repair();
     },
+    ranJustBefore: () => ranBefore,
     touch: () => upkeep.touch(),
     async run(signal) {
       await runTasks([watch, upkeep], signal);
+      markAlive();
       ports.sync();
       await bridge.saveMacs().catch(trouble);
     },

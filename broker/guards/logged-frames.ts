@@ -42,6 +42,7 @@ export function handleLoggedFrame(frame: LoggedFrame, options: LoggedFramesOptio
     options.flooded();
     return problems.flooding(port, mac);
   }
+  if (prefix === "unleased") return ports.tell(mac, port, ip);
   if (prefix === "peer") return void checkPeer(frame, ip, options).catch(options.trouble);
   if (prefix === "source" && vlan !== undefined)
     return problems.dropped({ port, mac, reason: "vlan", number: vlan });
@@ -56,7 +57,7 @@ export function handleLoggedFrame(frame: LoggedFrame, options: LoggedFramesOptio
     if (isBridge || (table.holder(mac) ?? port) !== port)
       problems.dropped({ port, mac, reason: "mac-in-use", isLeftover: isLeftover(frame) });
   } else if (prefix === "source") {
-    ports.tell(mac, port);
+    ports.tell(mac, port, ip);
     if (ip === undefined)
       return problems.dropped({ port, mac, reason: "protocol", number: etherType });
     const lessee = ports.bridge.leases.macOf(ip);

@@ -31,8 +31,8 @@ export interface PortGuardsOptions {
   readonly trouble: (error: Error) => void;
 }
 
-/** The MAC's port or lease may have changed. With `port`, a frame of the MAC was dropped there. */
-type MacWatcher = (mac: Mac, port?: number) => void;
+/** The MAC's port or lease may have changed. With `port`, the MAC has sent there, from `ip`, without a lease. */
+type MacWatcher = (mac: Mac, port?: number, ip?: Ip) => void;
 
 export class PortGuards {
   /** The kernel keeps an earlier broker's guards until this is set. */
@@ -94,8 +94,8 @@ export class PortGuards {
     this.#watchers.push(watcher);
   }
 
-  tell(mac: Mac, port?: number): void {
-    for (const watcher of this.#watchers) watcher(mac, port);
+  tell(mac: Mac, port?: number, ip?: Ip): void {
+    for (const watcher of this.#watchers) watcher(mac, port, ip);
   }
 
   /** Sends everything that changed to the kernel. */

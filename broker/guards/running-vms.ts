@@ -3,7 +3,7 @@
 import { type Ip, type Mac, ipv4FromUint } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
 import { isOfPool } from "#core/space/pool.ts";
-import type { Millis } from "#core/time.ts";
+import { MINUTE, type Millis, SECOND } from "#core/time.ts";
 import { guardSets } from "#broker/node/guard-sets.ts";
 import type { ArpAnswer, PortKernel, SetName } from "#broker/node/port-kernel.ts";
 import { assignedMac } from "#broker/bridge/links.ts";
@@ -12,6 +12,9 @@ import { readOccupant, readPlacement } from "./port-elements.ts";
 
 /** The scan covers this many addresses of the pool, and keeps this many answers of a port without a limit. */
 const SCAN_LIMIT = 65_536;
+
+/** A broker that was down for longer cannot tell whether a port has just gone. */
+const QUICK_RESTART: Millis = MINUTE;
 
 /** The set as releases up to a7482ab1 wrote it. */
 const byIndex = (set: SetName): SetName => ({
@@ -24,6 +27,18 @@ const runningPorts = ({ bridge: { links } }: PortGuards): number[] =>
     .filter((link) => links.isOnBridge(link) && link.carrier)
     .map(({ index }) => index);
 
+/** A saved ruleset brings the sets of another boot. Earlier releases stored no boot, and their sets could not be loaded. */
+const isOfThisBoot = (kernel: PortKernel): boolean =>
+  kernel.sets.keys(guardSets.boot)?.includes(String(kernel.boot)) ?? true;
+
+/** The MACs that had a running port when the last broker ended, if that was a moment ago. Call it before the tables are written. */
+export function ranJustBefore(kernel: PortKernel, now: Millis): readonly Mac[] {
+  const [second] = kernel.sets.keys(guardSets.alive) ?? [];
+  const age = now - Number(second) * SECOND;
+  if (!(age >= 0 && age <= QUICK_RESTART) || !isOfThisBoot(kernel)) return [];
+  return (kernel.sets.keys(guardSets.addresses) ?? []).map((key) => key.split(" . ")[1] as Mac);
+}
+
 /** Call it before the tables are written. `answers` are those of {@link scanPool}. */
 export function recallPorts(
   ports: PortGuards,
@@ -32,8 +47,7 @@ export function recallPorts(
   now: Millis,
 ): void {
   const { table, leases, links } = ports.bridge;
-  // A saved ruleset brings the sets of another boot. Earlier releases stored no boot, and their sets could not be loaded.
-  const isCurrent = kernel.sets.keys(guardSets.boot)?.includes(String(kernel.boot)) ?? true;
+  const isCurrent = isOfThisBoot(kernel);
   const sets = { keys: (set: SetName) => (isCurrent ? kernel.sets.keys(set) : undefined) };
   const occupants = sets.keys(guardSets.occupants);
   const placements = new Map(sets.keys(guardSets.placements)?.map(readPlacement));

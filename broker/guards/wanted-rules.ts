@@ -18,6 +18,7 @@ export interface RuleSources {
     | "allowNodePort"
     | "allowMetadata"
   > & {
+    readonly store?: string | undefined;
     readonly guestMacCheck: boolean;
     readonly plainPortsOpen?: true | undefined;
     readonly guestIsolation: boolean | "strict";
@@ -42,6 +43,7 @@ export function rulesOf(
     gateways: [...new Set(served.map(({ gateway }) => gateway))],
     macCheck: config.guestMacCheck,
     strict,
+    isInCluster: config.store !== undefined,
     ruleIsolation:
       !strict && bridgeMac !== undefined && kernel.filtersBridge() ? { bridgeMac } : undefined,
     metadata: config.allowMetadata === false ? metadataServer : [],

@@ -14,6 +14,7 @@ import {
   REQUEST_TABLE,
   SOURCE_TABLE,
   guardSets,
+  setText,
 } from "./guard-sets.ts";
 import type { SetName, TableName } from "./port-kernel.ts";
 
@@ -24,6 +25,8 @@ export interface GuardRules {
   readonly gateways: readonly Ip[];
   readonly macCheck: boolean;
   readonly strict: boolean;
+  /** VMs may come from other nodes with their addresses. */
+  readonly isInCluster?: boolean;
   /** Set where a rule isolates ports in place of their flag. */
   readonly ruleIsolation: { readonly bridgeMac: Mac } | undefined;
   readonly grants?: GrantRules;
@@ -37,8 +40,8 @@ export interface GuardRules {
   readonly groups: { readonly requests: number; readonly reports: number } | undefined;
 }
 
-/** Log prefixes. A frame logged as `seen` has passed; the others were dropped. */
-export type ReportPrefix = "seen" | "taken" | "peer" | "source" | "flood";
+/** Log prefixes. A frame logged as `seen` or `unleased` has passed; the others were dropped. */
+export type ReportPrefix = "seen" | "unleased" | "taken" | "peer" | "source" | "flood";
 
 /** Bytes of a DHCP message by which its datagram is matched with its log record. */
 export const MATCHED_BYTES = 512;
@@ -134,6 +137,7 @@ function sourceChains(rules: GuardRules): readonly string[] {
   const servers = ["255.255.255.255", ...rules.gateways].join(", ");
   return [
     ...reporting(rules, "seen", "accept"),
+    ...(rules.isInCluster === true ? reporting(rules, "unleased", "accept") : []),
     ...reporting(rules, "taken", "counter drop"),
     ...reporting(rules, "peer", "counter drop"),
     ...reporting(rules, "source", "counter drop"),
@@ -185,6 +189,8 @@ function sourceChains(rules: GuardRules): readonly string[] {
       "iifname @guarded goto guest",
       "ip saddr @leased iifname . ip saddr != @pods goto on_source",
       "arp saddr ip @leased iifname . arp saddr ip != @pods goto on_source",
+      // A port that has never had a lease here is not checked, but a migrated VM on it must be found.
+      ...(rules.isInCluster === true ? ["arp saddr ip != 0.0.0.0 goto on_unleased"] : []),
     ]),
     // Requests pass the check above with any source. Those with a false one are for the broker alone.
     chain("between_ports", [hook("forward", -350), "udp sport 68 udp dport 67 goto request"]),
@@ -282,17 +288,6 @@ const perPort = (name: string, timeout: string): string =>
 
 /** Whether nft reads the key as it is. An interface's name may hold quotes or a wildcard. */
 export const isPlainKey = (key: string): boolean => /^[\w.: -]+$/.test(key);
-
-function setText({ set, type }: SetName, keys: readonly string[]): string {
-  const quoted = keys.map((key) =>
-    key
-      .split(" . ")
-      .map((value, index) => (type[index] === "ifname" ? `"${value}"` : value))
-      .join(" . "),
-  );
-  const elements = keys.length === 0 ? "" : ` elements = { ${quoted.join(", ")} };`;
-  return `  set ${set} { type ${type.join(" . ")};${elements} }`;
-}
 
 const chain = (name: string, rules: readonly string[]): string =>
   [`  chain ${name} {`, ...rules.map((rule) => `    ${rule}`), "  }"].join("\n");

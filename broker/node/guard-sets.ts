@@ -38,6 +38,8 @@ export const guardSets = {
   occupants: setIn(REQUEST_TABLE, "occupants", NUMBER, NUMBER, MAC),
   /** MAC, port index, the first MAC of its VM, and the second in which it departed or 0. */
   placements: setIn(REQUEST_TABLE, "placements", MAC, NUMBER, MAC, NUMBER),
+  /** In a cluster, the second in which a broker last vouched for these sets. */
+  alive: setIn(SOURCE_TABLE, "alive", NUMBER),
   /** VM ports, and those of them that have had their first MAC. */
   guarded: setIn(SOURCE_TABLE, "guarded", PORT),
   occupied: setIn(SOURCE_TABLE, "occupied", PORT),
@@ -63,3 +65,14 @@ export const guardSets = {
   /** VMs that strict isolation spares, because they were connected under the Go version. */
   plain: setIn(ACCESS_TABLE, "plain", IP),
 } as const;
+
+export function setText({ set, type }: SetName, keys: readonly string[]): string {
+  const quoted = keys.map((key) =>
+    key
+      .split(" . ")
+      .map((value, index) => (type[index] === "ifname" ? `"${value}"` : value))
+      .join(" . "),
+  );
+  const elements = keys.length === 0 ? "" : ` elements = { ${quoted.join(", ")} };`;
+  return `  set ${set} { type ${type.join(" . ")};${elements} }`;
+}

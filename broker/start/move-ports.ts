@@ -35,7 +35,7 @@ export function movePorts(
   kernel: Pick<PortKernel, "sendArpReply" | "learnedPort">,
 ): MovePorts {
   const { table, links } = bridge;
-  /** Where a MAC's frames were dropped. The epoch ends with the port's carrier. */
+  /** Where a MAC has sent without a lease. The epoch ends with the port's carrier. */
   const senders = new Map<Mac, { readonly port: number; readonly epoch: number | undefined }>();
   /** VMs that have not used their moved address yet. */
   const arrivals = new Map<Mac, { readonly ip: Ip; readonly gateway: Ip }>();
@@ -76,7 +76,9 @@ export function movePorts(
 
   return {
     isPresent: (mac) => bridge.isPresent(mac),
-    watch: (listener) => guards.ports.watch(listener),
+    portName: (mac) => links.get(portOf(mac) ?? 0)?.name,
+    ranJustBefore: () => guards.ranJustBefore(),
+    watch: (listener) => guards.ports.watch((mac, _port, source) => listener(mac, source)),
     async macOnPort(lease) {
       links.catchUp();
       if (!isOfContainer(lease))

@@ -69,6 +69,8 @@ async function memberOf(cluster: SmallCluster) {
     watch: () => undefined,
     macOnPort: never,
     isNewcomer: never,
+    portName: never,
+    ranJustBefore: () => [],
     left: never,
     arrived: never,
   };
