@@ -86,7 +86,7 @@ async function checkCloud(
   if (whole !== undefined)
     throw new BrokerError(
       "unsupported",
-      `${ip} cannot move by itself: ${from.node} has it as part of the alias range ${whole}, and without that every guest there would be cut off`,
+      `${ip} cannot move by itself: ${from.node} has it as part of the alias range ${whole}, and without that every VM there would be cut off`,
       { hint: "nodes that are set up by cocoon-net init --movable have addresses that can move" },
     );
   const { room = 1 } = await hands.look(singleOn(ip, to), signal);
