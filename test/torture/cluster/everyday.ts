@@ -3,6 +3,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { ipFromNumber } from "#core/address/address.ts";
 import { parsePrefix, prefixLast } from "#core/address/prefix.ts";
+import { fencedAfter } from "#core/cluster/reclaim-rules.ts";
 import { SECOND } from "#core/time.ts";
 import { setDrain } from "#cluster/drain-node.ts";
 import { forgetNode, planForgetting } from "#cluster/forget-node.ts";
@@ -15,12 +16,14 @@ import { settle } from "#cluster/settle.ts";
 import { type KeyChange, MAX_OPERATIONS } from "#cluster/store.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
 import type { Everyday, Step } from "./plan.ts";
-import { leasesOf, statusOf } from "./peace.ts";
+import { leasesOf, makePeace, statusOf } from "./peace.ts";
 import { type Node, type World, thresholds } from "./world.ts";
 
 /** Counted, not timed: a busy machine may stand still. Together they are far less than a node's periodic audit. */
 const [MOST_LOOKS, LOOK_EVERY] = [240, 250];
 const MAX_ENTRIES = 10_000;
+/** Seconds. */
+const LONG_UPTIME = 2_000_000;
 
 type Verdict = Promise<string | undefined>;
 
@@ -244,6 +247,32 @@ export const everyday: Record<Everyday, (step: Step, world: World) => Verdict> =
     if (!view.has(central.keys.subnets("local"))) return "it was reclaimed";
     await forgetNode(central, await planForgetting(central, "local"));
     return closed ?? fault;
+  },
+
+  /** Its cloud says that it runs, so it keeps its blocks. It must fence itself in time, and stay fenced over a restart and a boot. */
+  async "restarted while cut off"(step, world) {
+    const { central, view } = world.observer;
+    const node = nodeOf(step, world);
+    const { machine } = node;
+    const restart = async (uptime?: number) => {
+      await machine.kill();
+      if (uptime !== undefined) await machine.boot(uptime);
+      await machine.start();
+    };
+    const unlessFenced = async (when: string) =>
+      (await statusOf(machine)).cluster?.closed === undefined ? `it allocates ${when}` : undefined;
+    // The next boot's clock will be behind this one's.
+    await restart(LONG_UPTIME);
+    await makePeace(world);
+    await machine.plug("down");
+    await waitFor(() => !view.has(central.keys.sessions(node.name)), { what: "its silence" });
+    await delay(fencedAfter(thresholds.fence) * SECOND);
+    const fault =
+      (await unlessFenced("after its fence")) ??
+      (await restart().then(() => unlessFenced("after a restart"))) ??
+      (await restart(0).then(() => unlessFenced("after a boot")));
+    await machine.plug("up");
+    return fault;
   },
 };
 

@@ -1,45 +1,52 @@
 // Plants bugs one by one in the program that the tortured nodes run, and sees whether a rule is broken. As root, in a lane.
-// node test/torture/cluster/find-planted.ts [--steps n] [--only text] [--seed n]
+// node test/torture/cluster/find-planted.ts [--steps n] [--only pattern] [--seed n] [--jobs n]
 
-import { spawnSync } from "node:child_process";
-import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { start } from "#test/kit/process.ts";
 import { buildPlanted } from "./planted-program.ts";
-import { plantedInCluster } from "./planted.ts";
+import { type PlantedInCluster, plantedInCluster } from "./planted.ts";
 
 const LONG = join(import.meta.dirname, "long.ts");
 const LOCAL = join(import.meta.dirname, "local-nodes.ts");
 /** Of a plan for one bug: milliseconds between two steps, and steps. */
-const [GAP, ROUND] = ["2500", "40"];
+const [GAP, ROUND] = ["2500", "12"];
 
 const { values } = parseArgs({
   options: {
     steps: { type: "string", default: "300" },
     only: { type: "string", default: "" },
-    /** With the usual one most troubles of the first round are about dead nodes, as most bugs are. */
+    /** Bugs that are looked for at the same time. */
+    jobs: { type: "string", default: "2" },
     seed: { type: "string", default: "5" },
   },
 });
 
-for (const planted of plantedInCluster.filter(({ bug }) => bug.includes(values.only))) {
+const queue = plantedInCluster.filter(({ bug }) => new RegExp(values.only).test(bug)).values();
+await Promise.all(
+  Array.from({ length: Number(values.jobs) }, async () => {
+    for (const planted of queue) await find(planted);
+  }),
+);
+
+async function find(planted: PlantedInCluster): Promise<void> {
+  const begun = performance.now();
   const program = await buildPlanted(planted);
-  const rounds = join(program, "../rounds.jsonl");
-  rmSync(rounds, { force: true });
   const { troubles } = planted;
-  const own = troubles && ["--kinds", troubles.join(","), "--gap", GAP, "--round", ROUND];
-  const flags = ["--seed", values.seed, "--steps", values.steps, "--least", "0", "--whole"];
-  const { status, stdout, stderr } = spawnSync(
-    process.execPath,
-    planted.isLocal
-      ? [LOCAL, "--seed", values.seed, "--steps", values.steps]
-      : [LONG, ...flags, ...(own ?? []), "--rounds", rounds],
-    { encoding: "utf8", env: { ...process.env, TORTURE_PROGRAM: program } },
-  );
-  const words = /^seed .*\n(.*)$/m.exec(stdout)?.[1] ?? "";
+  const both = ["--seed", values.seed, "--steps", values.steps];
+  const own = ["--rounds", join(program, "../rounds.jsonl"), "--failure", `${program}.failure`];
+  const short = ["--least", "0", "--whole", "--gap", GAP, "--round", ROUND];
+  const words =
+    troubles === "local" ? [LOCAL] : [LONG, ...own, ...short, "--kinds", troubles.join(",")];
+  const { code, stdout, stderr } = await start([process.execPath, ...words, ...both], {
+    env: { TORTURE_PROGRAM: program },
+  }).exited;
+  const rule = /^seed .*\n(.*)$/m.exec(stdout)?.[1] ?? "";
   // That something else went wrong is no proof that a rule sees the bug.
-  const isFound = status === 1 && words !== "" && !/^\w*Error: /.test(words);
-  const said = words === "" ? stderr : words;
-  process.stdout.write(`${isFound ? "found " : "MISSED"}  ${planted.bug}\n        ${said}\n`);
+  const isFound = code === 1 && rule !== "" && !/^\w*Error: /.test(rule);
+  const seconds = Math.round((performance.now() - begun) / 1_000);
+  process.stdout.write(
+    `${isFound ? "found " : "MISSED"}  ${planted.bug} (${seconds} s)\n        ${rule || stderr}\n`,
+  );
   if (!isFound) process.exitCode = 1;
 }

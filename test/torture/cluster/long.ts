@@ -26,8 +26,6 @@ import { storeName } from "./store-choice.ts";
 import { countsOf, deedsIn, noteRound, readRounds, sumOf, tableOf } from "./tally.ts";
 import { NODES, World } from "./world.ts";
 
-/** Rounds of a world: rules read its whole history. */
-const ROUNDS = 2;
 /** Shorter plans that are tried after a failure, each in a world of its own. */
 const TRIES = 12;
 const REPLAYS = 5;
@@ -52,7 +50,10 @@ const { values } = parseArgs({
 });
 
 const named = values.kinds.split(",").filter((kind) => kind !== "");
-const only = named.filter((kind) => !isEveryday(kind)) as Trouble[];
+const RESET = "store put back";
+const only = named.filter((kind) => !isEveryday(kind) && kind !== RESET) as Trouble[];
+/** Rounds of a world: rules read its whole history. Rounds of a few kinds are short. */
+const ROUNDS = named.length === 0 ? 2 : 6;
 if (values.replay === "") await torture();
 else await replay(JSON.parse(readFileSync(values.replay, "utf8")) as Plan);
 
@@ -110,7 +111,7 @@ async function liveOnce(
     const steps = [
       ...troubles,
       ...everydaySteps(randomFrom(own), named),
-      ...resets(randomFrom(own)),
+      ...(named.length === 0 || named.includes(RESET) ? resets(randomFrom(own)) : []),
     ];
     operations.push(...steps);
     const found = await runNoted(world, steps);

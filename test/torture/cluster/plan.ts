@@ -37,6 +37,7 @@ const EVERYDAY = [
   "block given twice",
   "instance not listed",
   "local node cut off",
+  "restarted while cut off",
 ] as const;
 export type Everyday = (typeof EVERYDAY)[number];
 export const isEveryday = (kind: string): kind is Everyday => EVERYDAY.some((one) => one === kind);

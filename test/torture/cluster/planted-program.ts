@@ -6,16 +6,16 @@ import { type Plugin, build } from "esbuild";
 import type { Edit, Planted } from "#test/torture/planted.ts";
 
 const ROOT = resolve(import.meta.dirname, "../../..");
-/** One at a time: the next one takes its place. */
-const OUTPUT = join(ROOT, "node_modules/.cache/cocoon-net/planted");
+const FOLDER = join(ROOT, "node_modules/.cache/cocoon-net/planted");
 
 /** Answers with the path of its first module. Throws where the sources are not as the edits expect. */
-export async function buildPlanted({ edits }: Planted): Promise<string> {
-  await rm(OUTPUT, { recursive: true, force: true });
+export async function buildPlanted({ bug, edits }: Planted): Promise<string> {
+  const outdir = join(FOLDER, bug.replaceAll(/\W+/g, "-"));
+  await rm(outdir, { recursive: true, force: true });
   await build({
     absWorkingDir: ROOT,
     entryPoints: { "cocoon-net": "cli/main.ts" },
-    outdir: OUTPUT,
+    outdir,
     bundle: true,
     splitting: true,
     platform: "node",
@@ -30,7 +30,7 @@ export async function buildPlanted({ edits }: Planted): Promise<string> {
       js: 'import { createRequire as bannerCreateRequire } from "node:module"; const require = bannerCreateRequire(import.meta.url);',
     },
   });
-  return join(OUTPUT, "cocoon-net.mjs");
+  return join(outdir, "cocoon-net.mjs");
 }
 
 const planting = (edits: readonly Edit[]): Plugin => ({

@@ -1,18 +1,17 @@
 // Bugs to plant in a cluster, one at a time: each is a small change of the source that a careless hand could have made.
 
 import { type Planted, edit } from "#test/torture/planted.ts";
-import type { Trouble, Everyday } from "./plan.ts";
+import type { Kind } from "./plan.ts";
 
 export interface PlantedInCluster extends Planted {
-  /** What brings it out, where that is rare among all other troubles: these alone, with time for what they set going. */
-  readonly troubles?: readonly (Trouble | Everyday)[];
-  /** It shows between nodes without a cloud (local-nodes.ts). */
-  readonly isLocal?: true;
+  /** The kinds of step that bring it out, or `local` for local-nodes.ts. A round with "store put back" begins with growth and a move. */
+  readonly troubles: readonly Kind[] | "local";
 }
 
 export const plantedInCluster: readonly PlantedInCluster[] = [
   {
     bug: "a node that is cut off fences itself too late",
+    troubles: ["restarted while cut off"],
     edits: [
       edit(
         "broker/cluster/self-fence.ts",
@@ -23,12 +22,14 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   },
   {
     bug: "the promise to fence is forgotten by a restart",
+    troubles: ["restarted while cut off"],
     edits: [
       edit("broker/cluster/self-fence.ts", "let seconds = before?.seconds ?? 0", "let seconds = 0"),
     ],
   },
   {
     bug: "the clock of another boot is believed",
+    troubles: ["restarted while cut off"],
     edits: [
       edit(
         "broker/cluster/self-fence.ts",
@@ -39,6 +40,7 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   },
   {
     bug: "nobody waits until a dead node has fenced itself",
+    troubles: ["machine off"],
     edits: [
       edit(
         "core/cluster/reclaim.ts",
@@ -49,6 +51,7 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   },
   {
     bug: "addresses are free before the cloud has shown that they are gone",
+    troubles: ["machine off"],
     edits: [
       edit(
         "core/cluster/reclaim.ts",
@@ -59,6 +62,7 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   },
   {
     bug: "a machine that runs is taken for dead",
+    troubles: ["restarted while cut off"],
     edits: [
       edit(
         "provision/gke/remote-instances.ts",
@@ -92,10 +96,12 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   },
   {
     bug: "the brake is off by one",
+    troubles: ["machine off"],
     edits: [edit("core/cluster/brake.ts", "silent >= 2", "silent > 2")],
   },
   {
     bug: "epochs are not compared: who was replaced is a member again",
+    troubles: ["machine off"],
     edits: [
       edit(
         "core/cluster/membership.ts",
@@ -141,6 +147,7 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   },
   {
     bug: "a way back ends before the block is free",
+    troubles: ["machine off"],
     edits: [
       edit(
         "cluster/forget-node.ts",
@@ -151,6 +158,7 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   },
   {
     bug: "growth releases a leased block",
+    troubles: ["store put back"],
     edits: [
       edit(
         "broker/cluster/pool-use.ts",
@@ -161,6 +169,7 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   },
   {
     bug: "a block's addresses are given before the cloud has it",
+    troubles: ["store put back"],
     edits: [
       edit(
         "cluster/growth/growth-saga.ts",
@@ -171,6 +180,7 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   },
   {
     bug: "an address that moves arrives without its alias range",
+    troubles: ["address moves"],
     edits: [edit("core/cluster/move.ts", 'if (seen.isGiven) return "accept"', 'return "accept"')],
   },
   {
@@ -186,14 +196,14 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   },
   {
     bug: "a migrated VM is not told its new gateway's MAC",
-    isLocal: true,
+    troubles: "local",
     edits: [
       edit("broker/start/move-ports.ts", "if (portOf(mac) === port)", "if (portOf(mac) === -port)"),
     ],
   },
   {
     bug: "the old node keeps the lease of an address that has moved",
-    isLocal: true,
+    troubles: "local",
     edits: [
       edit(
         "core/decide/hand-over.ts",

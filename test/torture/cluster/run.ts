@@ -26,6 +26,8 @@ export async function runRound(world: World, plan: readonly Step[]): Promise<rea
     await passDay(world);
     // The copy knows of each node what is needed to take its addresses back, should it be gone by then.
     await makePeace(world);
+    const broken = violationsOf(world.history.events);
+    if (broken.length > 0) return broken;
     await world.members.copy();
   }
   if (troubles.length > 0) {
