@@ -5,7 +5,7 @@ import { PLATFORMS, type Platform } from "#core/platforms.ts";
 import { type Ip, parseIp } from "#core/address/address.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import { subnetFault } from "#core/address/node-subnet.ts";
-import { parsePrefix, prefixSize } from "#core/address/prefix.ts";
+import { containsIp, parsePrefix, prefixSize } from "#core/address/prefix.ts";
 import { isJsonObject, keyNormalizer } from "#core/written-values.ts";
 import { type PoolBlock, blocksFault } from "./pool-blocks.ts";
 import { readBounded } from "./read-bounded.ts";
@@ -107,6 +107,23 @@ const list = <Item extends z.core.SomeType>(item: Item) =>
     z.transform((items) => items ?? []),
   );
 
+/**
+ * Releases before 0.2.0 ignore `away` for a block without a list, and would allocate those addresses again. They refuse a file whose
+ * `away` has this entry, and print it.
+ */
+const OLD_RELEASE_GUARD =
+  "addresses have moved to other nodes: move them home with cocoon-net 0.2.0 before you go back";
+const withoutGuard = (entries: string[]): string[] =>
+  entries.filter((entry) => entry !== OLD_RELEASE_GUARD);
+
+function guardedAway({ subnet: first, ips, blocks, away }: PoolFile): readonly string[] {
+  const unlisted = [{ subnet: first, ips }, ...blocks].flatMap((block) =>
+    block.ips === undefined ? (parsePrefix(block.subnet) ?? []) : [],
+  );
+  const isIgnored = away.some((ip) => unlisted.some((block) => containsIp(block, ip)));
+  return isIgnored ? [...away, OLD_RELEASE_GUARD] : away;
+}
+
 const schema = z.object({
   platform: z.pipe(z.string().check(z.trim(), z.toLowerCase()), z.enum(PLATFORMS)),
   nodeName: text,
@@ -115,7 +132,7 @@ const schema = z.object({
   primaryNIC: z._default(nic, ""),
   secondaryNICs: list(nic),
   ips: z.optional(z.array(z.string())),
-  away: list(address),
+  away: z.pipe(list(z.string()), z.pipe(z.transform(withoutGuard), z.array(address))),
   blocks: list(
     z.looseObject({
       subnet,
@@ -196,7 +213,7 @@ export function formatPoolFile(pool: PoolFile): string {
   const ips = listedAddresses(pool);
   // JSON leaves out what is undefined.
   const unlessEmpty = <Item>(items: readonly Item[]) => (items.length === 0 ? undefined : items);
-  const [away, blocks] = [unlessEmpty(pool.away), unlessEmpty(pool.blocks)];
+  const [away, blocks] = [unlessEmpty(guardedAway(pool)), unlessEmpty(pool.blocks)];
   const listed = { ...known, ips: ips && [...ips, ...invalidIps], away, blocks };
   return `${JSON.stringify({ ...ordered(listed), ...extra }, undefined, 2)}\n`;
 }
