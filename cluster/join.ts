@@ -36,6 +36,8 @@ export interface Newcomer {
   readonly inherits?: Inheritance;
   readonly broker?: Registration["broker"];
   readonly nic?: Registration["nic"];
+  /** The machine's own address, which a clone asks for on the link. */
+  readonly address?: () => string | undefined;
   readonly features?: Registration["features"];
   readonly restores?: Registration["restores"];
 }
@@ -44,7 +46,7 @@ export interface Newcomer {
 export async function join(
   central: CentralStore,
   session: Session,
-  { memberFile, ...newcomer }: Newcomer,
+  { memberFile, address, ...newcomer }: Newcomer,
 ): Promise<Member> {
   const { node } = newcomer;
   const { cluster, identity } = await settleIdentity(central, { node, memberFile });
@@ -52,10 +54,12 @@ export async function join(
   const member = await register(central.store, central.keys, registration);
   const { instance } = identity;
   await keepIdentity(memberFile, { cluster, node, instance, epoch: member.epoch });
+  const own = address?.();
   await keepMachine(memberFile, {
     instance,
     uuid: await readMachineUuid(),
     bootId: newcomer.bootId,
+    ...(own !== undefined && { address: own }),
   });
   return member;
 }

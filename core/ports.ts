@@ -159,3 +159,13 @@ export interface Elsewhere {
   /** Whether another node holds the reservation of some name. */
   awaitsNames(): boolean;
 }
+
+/** What the other machines on the node's link say that they have. A machine that is off, or on another link, says nothing. */
+export interface LinkWitness {
+  /** A machine that has all these addresses on its own interfaces. */
+  holderOf(ips: readonly Ip[]): Promise<Mac | undefined>;
+  /** Those of the addresses that have moved to another node and are leased there. */
+  hosted(
+    blocks: readonly { readonly gateway: Ip; addresses(): IteratorObject<Ip> }[],
+  ): Promise<ReadonlySet<Ip>>;
+}

@@ -16,6 +16,8 @@ const schema = z.object({
   /** Of the machine and the boot that registered last; empty where the machine has no DMI UUID. */
   uuid: z.string(),
   bootId: z.string(),
+  /** That machine's own IPv4 address. */
+  address: z.optional(z.string()),
   /** The proof that this machine is a clone. */
   clone: z.optional(z.string()),
 });

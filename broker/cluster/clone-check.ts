@@ -9,6 +9,7 @@ import { pause } from "#broker/task.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { cloneProof, keepMachine, machineFileBeside, readMachine } from "#state/machine-file.ts";
 import { readMember } from "#state/member-file.ts";
+import type { LinkChecks } from "./link-checks.ts";
 import { singlesIn } from "./moved-addresses.ts";
 import { type Holdings, type OwnKeys, readOwnKeys } from "./own-keys.ts";
 import type { SelfFence } from "./self-fence.ts";
@@ -20,7 +21,7 @@ export interface CloneCheckOptions extends Holdings {
   readonly bootId: string;
   readonly memberFile: string;
   readonly open: () => Promise<CentralStore>;
-  readonly selfFence: Pick<SelfFence, "conflict" | "drain" | "restored">;
+  readonly selfFence: Pick<SelfFence, "conflict" | "drain" | "restored" | "doubt">;
   readonly uuid: string;
   /** Whether the node serves the address. */
   readonly serves: (ip: Ip) => boolean;
@@ -28,6 +29,8 @@ export interface CloneCheckOptions extends Holdings {
   readonly cloud:
     | { readonly instance: string; readonly ask: () => Promise<string | undefined> }
     | undefined;
+  /** Undefined in a cloud. */
+  readonly link?: LinkChecks | undefined;
 }
 
 /** `original`: the cloud confirms the machine, so a session of another boot is no reason to stop. */
@@ -35,18 +38,19 @@ export type MachineVerdict = "original" | "unknown" | { readonly clone: string }
 
 /** Stops allocation at once where the machine may be a clone, or was drained while its broker was down. */
 export async function checkMachine(options: CloneCheckOptions): Promise<MachineVerdict> {
-  const { node, bootId, memberFile, selfFence, uuid, cloud } = options;
+  const { node, bootId, memberFile, selfFence, uuid, cloud, link } = options;
   const { instance = "" } = (await readMember(memberFile)) ?? {};
   const kept = await readMachine(memberFile, instance);
   const isNewBoot = kept?.bootId !== bootId;
-  const [own, actual] = await Promise.all([
+  const [own, actual, original] = await Promise.all([
     glance(options, isNewBoot ? AFTER_BOOT : AFTER_RESTART),
     isNewBoot ? cloud?.ask() : undefined,
+    link?.original(kept?.address, isNewBoot),
   ]);
   const isOriginal = actual !== undefined && actual === cloud?.instance;
   const proof =
     actual === undefined
-      ? cloneProof(kept, uuid)
+      ? (cloneProof(kept, uuid) ?? original)
       : `its instance ID is ${actual}, not ${cloud?.instance}`;
   if (!isOriginal && proof !== undefined) {
     await keepCloneProof(options, proof);
@@ -55,7 +59,7 @@ export async function checkMachine(options: CloneCheckOptions): Promise<MachineV
   }
   if (own?.record?.instance === instance) await selfFence.drain(own.isDrained);
   // A disk that was put back needs a boot.
-  if (isNewBoot && own?.isOutdated === true) await selfFence.restored(true);
+  if (isNewBoot) await checkDisk(options, own);
   if (isOriginal) {
     // The cloud's word outranks the DMI UUID.
     if (kept !== undefined) await keepMachine(memberFile, { instance, uuid, bootId: kept.bootId });
@@ -64,6 +68,14 @@ export async function checkMachine(options: CloneCheckOptions): Promise<MachineV
   if (own?.session?.instance === instance && own.session.bootId !== bootId)
     await selfFence.conflict(twinError({ node, memberFile }).message);
   return "unknown";
+}
+
+/** Without the store's word, the other nodes on the link show which addresses have left. Hosted ones may have gone home unseen. */
+async function checkDisk(options: CloneCheckOptions, own: Glance | undefined): Promise<void> {
+  const { selfFence, further, link } = options;
+  if (own?.hasCluster !== true) selfFence.doubt(further.filter(isSingle));
+  const isOutdated = own?.isOutdated === true || (!own?.hasCluster && (await link?.endMoved()));
+  if (isOutdated === true) await selfFence.restored(true);
 }
 
 /** Undefined where the store does not answer in time. The control loop reports that. */

@@ -25,6 +25,7 @@ import type { PoolFile } from "#state/pool-file.ts";
 import { runTasks } from "#broker/task.ts";
 import { checkMachine, twinError } from "./clone-check.ts";
 import { LeaseMirror } from "./lease-mirror.ts";
+import { linkChecks } from "./link-checks.ts";
 import { type Membership, createMembership } from "./membership.ts";
 import { copyProblems } from "./problem-copy.ts";
 import { RESTORED, openSelfFence } from "./self-fence.ts";
@@ -80,16 +81,20 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
     });
   const own = { node, subnet, bootId, memberFile, open, selfFence };
   const cloud = platform && instance ? { instance, ask: () => ownInstance(platform) } : undefined;
+  const ofNic = () => networkInterfaces()[recorded.primaryNIC];
+  const ownAddress = () => ofNic()?.find(({ family }) => family === "IPv4")?.address;
   const machine = await checkMachine({
     ...own,
     further: furtherOf(recorded, host.pool),
     uuid: await readMachineUuid(),
     cloud,
+    link: host.link && linkChecks({ ...host, link: host.link, address: ownAddress }),
     serves: (ip) => isOfPool(host.pool, ip),
   });
-  let { conflict } = await readPromises(memberFile);
-  if (conflict !== undefined)
-    health.warn(CONFLICT, `${stopped(services.ledger.withheld)}: ${conflict}`);
+  const promised = await readPromises(memberFile);
+  let { conflict } = promised;
+  const disputed = promised.disputed?.flatMap((block) => parsePrefix(block) ?? []) ?? [];
+  if (conflict !== undefined) health.warn(CONFLICT, `${stopped(disputed)}: ${conflict}`);
   const moving = wireMoves(host, { mirror, selfFence, joined: () => membership.joined() });
   const { message: awaitsOldSession } = twinError(own);
   health.awaited = () => [awaitsOldSession, RESTORED].find((why) => why === selfFence.closed());
@@ -108,7 +113,8 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
     ...own,
     machine,
     // A NIC that is unknown equals none of another boot.
-    nic: networkInterfaces()[recorded.primaryNIC]?.[0]?.mac ?? bootId,
+    nic: ofNic()?.[0]?.mac ?? bootId,
+    address: ownAddress,
     further: () => furtherOf(host.served.recorded, host.pool),
     mirror,
     ...moving.loops,

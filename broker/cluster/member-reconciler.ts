@@ -53,7 +53,7 @@ const REFUSALS: ReadonlySet<ErrorCode> = new Set([
 
 type Lease = { readonly session: Session; readonly seconds: number };
 type Current = { readonly joined: Joined; readonly beat: Heartbeat; readonly end: () => void };
-type Applying = Pick<Newcomer, "node" | "bootId" | "memberFile" | "nic" | "features">;
+type Applying = Pick<Newcomer, "node" | "bootId" | "memberFile" | "nic" | "address" | "features">;
 export interface ReconcilerOptions extends Applying {
   readonly subnet: Prefix;
   /** Blocks and single addresses beside the subnet, as they are served now. */

@@ -8,6 +8,7 @@ import { isClaimed } from "#core/decide/keep-address.ts";
 import { toBrokerError } from "#core/errors.ts";
 import type { BusinessEvent } from "#core/events.ts";
 import { isCloud } from "#core/platforms.ts";
+import type { LinkWitness } from "#core/ports.ts";
 import { isOfPool } from "#core/space/pool.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
@@ -18,6 +19,7 @@ import type { Member } from "#cluster/registration.ts";
 import { type Condition, type KeyChange, MAX_PAGE } from "#cluster/store.ts";
 import { hasAddress, isHome } from "#state/pool-address.ts";
 import { type AddressStepOptions, addressSteps } from "./address-steps.ts";
+import { isHosted } from "./link-checks.ts";
 import { type OwnInCloud, compareAddresses, fetchMissing } from "./moved-addresses.ts";
 import { valueIn } from "./own-keys.ts";
 
@@ -31,6 +33,7 @@ const SILENT: Millis = 30 * SECOND;
 const LATE: Millis = 10 * MINUTE;
 
 const LOST = "the store has lost where the address is";
+const HOSTED = "another node on the link still serves it; let that node reach the store first";
 
 export interface MovesOptions extends AddressStepOptions {
   readonly node: string;
@@ -42,6 +45,8 @@ export interface MovesOptions extends AddressStepOptions {
   readonly missing?: (ips: readonly Ip[]) => void;
   /** Why this node cannot route an address to that one. */
   readonly unreachable?: (central: CentralStore, node: string) => Promise<string | undefined>;
+  /** Absent in a cloud. */
+  readonly link?: LinkWitness | undefined;
   /** Addresses whose way here takes so long that nobody seems to be at it, at each look. */
   readonly late: (ips: readonly Ip[]) => void;
 }
@@ -151,7 +156,10 @@ export function createMoves(options: MovesOptions): Moves {
         await make(as, [{ key: entry.key, value: JSON.stringify({ ...move, ...next }) }]);
         due = 0;
       } else if (isLeaving && move.refused === "") {
-        const done = await release(ip, move, (to) => options.unreachable?.(central, to));
+        const done =
+          isSame(move.to, own) && (await isHosted(options.link, ip, move.home))
+            ? { refused: HOSTED }
+            : await release(ip, move, (to) => options.unreachable?.(central, to));
         if (done === undefined) unserved.push(ip);
         else if (done.refused !== undefined)
           await make(as, [{ key: entry.key, value: JSON.stringify({ ...move, ...done }) }]);

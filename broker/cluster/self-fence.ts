@@ -40,6 +40,8 @@ export interface SelfFence {
   conflict(reason: string | undefined, blocks?: readonly Prefix[]): Promise<void>;
   /** The state folder may be an old copy, or has now been compared with the store. Holds over a restart. */
   restored(isRestored: boolean): Promise<void>;
+  /** These addresses may have left since the state folder was written. They get no new holder until `restored(false)`. */
+  doubt(addresses: readonly Prefix[]): void;
   /** An operator empties the node, or does not any more. */
   drain(isDrained: boolean): Promise<void>;
   /** Stops after so many seconds without the store, 0: never. Where the two differ the earlier one holds until {@link settled}. */
@@ -58,7 +60,15 @@ export async function openSelfFence(options: SelfFenceOptions): Promise<SelfFenc
   let kept = before;
   let lost = promised.over;
   let { conflict, disputed = [] } = promised;
-  options.withhold?.(disputed.flatMap((block) => parsePrefix(block) ?? []));
+  let doubted: readonly Prefix[] = [];
+  const withhold = (): void =>
+    options.withhold?.([...disputed.flatMap((block) => parsePrefix(block) ?? []), ...doubted]);
+  const doubt = (addresses: readonly Prefix[]): void => {
+    if (addresses.length + doubted.length === 0) return;
+    doubted = addresses;
+    withhold();
+  };
+  withhold();
   let isDrained = promised.drained === true;
   let isRestored = promised.restored === true;
 
@@ -98,10 +108,12 @@ export async function openSelfFence(options: SelfFenceOptions): Promise<SelfFenc
       const texts = blocks.map(formatPrefix);
       if (reason === conflict && texts.join() === disputed.join()) return;
       [conflict, disputed] = [reason, texts];
-      options.withhold?.(blocks);
+      withhold();
       await keepPromises(memberFile, { conflict, disputed });
     },
+    doubt,
     async restored(wanted) {
+      if (!wanted) doubt([]);
       if (wanted === isRestored) return;
       isRestored = wanted;
       await keepPromises(memberFile, { restored: wanted || undefined });

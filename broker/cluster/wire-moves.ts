@@ -8,7 +8,7 @@ import { inWords } from "#core/errors.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import type { Change } from "#core/ledger/record.ts";
 import { capabilitiesOf, isCloud } from "#core/platforms.ts";
-import type { Clock, Elsewhere } from "#core/ports.ts";
+import type { Clock, Elsewhere, LinkWitness } from "#core/ports.ts";
 import { isOfPool } from "#core/space/pool.ts";
 import { HOUR } from "#core/time.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
@@ -58,6 +58,8 @@ export interface MovingNode {
   readonly ports: MovePorts;
   /** Absent where the store is not the source of the routes between nodes. */
   readonly peers?: PeerFeedOptions | undefined;
+  /** Absent in a cloud. */
+  readonly link?: LinkWitness | undefined;
   readonly clock: Clock & { ahead(): number };
   readonly health: Health;
   readonly telemetry: Telemetry;

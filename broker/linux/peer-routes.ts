@@ -5,6 +5,7 @@ import { prefixOf } from "#core/address/prefix.ts";
 import { type HostRouting, type PeerRoute, routeText } from "#core/cluster/peer-routes.ts";
 import type { PeerRoutePort } from "#broker/peers/peer-routes.ts";
 import { openLinks } from "./links.ts";
+import { proxyKeeper } from "./proxy-neighbours.ts";
 import { type NetlinkRequest, messageType } from "#broker/linux/netlink/netlink-codec.ts";
 import { NetlinkError, errno } from "#broker/linux/netlink/netlink-error.ts";
 import type { Netlink } from "#broker/linux/netlink/netlink.ts";
@@ -44,6 +45,7 @@ export function openPeerRoutePort(netlink: Netlink, bridge: string): PeerRoutePo
         foreign: routes.filter(({ isOurs }) => !isOurs),
       };
     },
+    proxy: proxyKeeper(netlink),
     async apply({ set, remove }) {
       const answers = await netlink.request([
         ...set.map((route) => request("set", route)),

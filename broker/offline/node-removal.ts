@@ -36,7 +36,10 @@ export function planNodeRemoval(
 /** Removes them. Throws a BrokerError that names what could not be removed; running it again goes on from there. */
 export async function removeNode(config: Config, pool: PoolFile, extent?: Extent): Promise<void> {
   const told = await withNode(config, pool, async ({ network, ports, routes, uplinks, peers }) => {
-    const refusals = await peers.apply({ set: [], remove: await peerRemovals(peers) });
+    const refusals = [
+      ...(await peers.apply({ set: [], remove: await peerRemovals(peers) })),
+      ...(await peers.proxy([], [])),
+    ];
     const removals = uplinkRemovals(await uplinks.observe());
     const answers = await uplinks.apply(removals);
     const { problems } = await teardownNode(network, ports, routes, extent);

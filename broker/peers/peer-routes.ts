@@ -1,6 +1,7 @@
 // Task: keeps a route to each block of the other nodes. The central store or Kubernetes supplies the list of peers.
 
 import { isDeepStrictEqual } from "node:util";
+import type { Ip } from "#core/address/address.ts";
 import type { Prefix } from "#core/address/prefix.ts";
 import {
   type HostRouting,
@@ -27,6 +28,8 @@ export interface PeerRoutePort {
   observe(): Promise<HostRouting>;
   /** Returns the kernel's refusals. */
   apply(plan: Pick<RoutePlan, "set" | "remove">): Promise<readonly Error[]>;
+  /** Answers ARP for exactly these addresses on these interfaces. Returns the kernel's refusals. */
+  proxy(ips: readonly Ip[], nics: readonly string[]): Promise<readonly Error[]>;
 }
 
 export interface PeerRouteOptions {
@@ -97,7 +100,7 @@ export async function openPeerRoutes(
     ranges = guestRanges(wanted ?? NO_PEERS, host);
     if (!isDeepStrictEqual(before, ranges)) rangesChanged?.();
     health.warn(ROUTES, unroutedReports(plan.unrouted));
-    const [refusal] = await port.apply(plan);
+    const [refusal] = [...(await port.apply(plan)), ...(await port.proxy(plan.hosted, plan.nics))];
     if (refusal !== undefined) throw new BrokerError("system-failure", `cannot ${refusal.message}`);
     if (plan.set.length + plan.remove.length > 0)
       options.log(`routes to other nodes: ${plan.set.length} set, ${plan.remove.length} removed`);

@@ -2,6 +2,9 @@
 
 import type { ReservationHandlers } from "#api/reservations.ts";
 import type { PeerList } from "#core/cluster/peer-routes.ts";
+import { prefixAddress } from "#core/address/prefix.ts";
+import type { LinkWitness } from "#core/ports.ts";
+import { blocksOf } from "#broker/setup/node-pool.ts";
 import { isCloud } from "#core/platforms.ts";
 import type { Gate } from "#broker/leasing/gate.ts";
 import type { Config } from "#config/load.ts";
@@ -13,6 +16,7 @@ import { joinCluster, type ClusterNode, type ClusterPart } from "#broker/cluster
 import { nodeGrower, type GrowingNode } from "#broker/cluster/node-grower.ts";
 import { nodeReclaimer } from "#broker/cluster/node-reclaimer.ts";
 import { type BlockRemover, blockRemover } from "#broker/cluster/remove-block.ts";
+import { linkWitness } from "#broker/linux/evidence/link-question.ts";
 import { openLinks } from "#broker/linux/links.ts";
 import type { Netlink } from "#broker/linux/netlink/netlink.ts";
 import { hostAddresses as addressesBesideBridge } from "#broker/linux/peer-routes.ts";
@@ -22,7 +26,7 @@ import type { Services } from "#broker/start/assemble.ts";
 import type { Task } from "#broker/task.ts";
 import { movePorts } from "./move-ports.ts";
 
-type ClusterParts = Omit<ClusterNode, "end" | "ports"> &
+type ClusterParts = Omit<ClusterNode, "end" | "ports" | "link"> &
   GrowingNode & {
     readonly config: Pick<
       Config,
@@ -69,7 +73,13 @@ export async function wireCluster(parts: ClusterParts, signal: AbortSignal): Pro
     store === undefined
       ? undefined
       : await joinCluster(
-          { ...parts, end, peers, ports: movePorts(services, parts.kernel) },
+          {
+            ...parts,
+            end,
+            peers,
+            link: peers && witness(parts),
+            ports: movePorts(services, parts.kernel),
+          },
           store,
         );
   const growing = { config, served, pool, services, health, telemetry };
@@ -97,3 +107,10 @@ export async function wireCluster(parts: ClusterParts, signal: AbortSignal): Pro
     ),
   };
 }
+
+const witness = ({ netlink, recorded }: ClusterParts): LinkWitness =>
+  linkWitness(netlink, {
+    nic: recorded.primaryNIC,
+    unused: prefixAddress(blocksOf(recorded)[0].subnet),
+    patience: 100,
+  });

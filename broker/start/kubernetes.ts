@@ -6,7 +6,7 @@ import type { Config } from "#config/load.ts";
 import { podAccess } from "#config/pod-access.ts";
 import { poolView } from "#broker/api/views.ts";
 import { type NodeFollower, followNodes } from "#broker/kubernetes/follow-nodes.ts";
-import { otherHolder } from "#broker/linux/evidence/link-question.ts";
+import { linkWitness } from "#broker/linux/evidence/link-question.ts";
 import type { Netlink } from "#broker/linux/netlink/netlink.ts";
 import type { PeerRoutes } from "#broker/peers/peer-routes.ts";
 import type { Services } from "#broker/start/assemble.ts";
@@ -30,11 +30,7 @@ interface Parts {
 export async function wireKubernetes(parts: Parts, signal: AbortSignal): Promise<NodeFollower> {
   const { config, services, recorded, netlink } = parts;
   const [{ subnet, gateway }] = blocksOf(recorded);
-  const question = {
-    nic: recorded.primaryNIC,
-    wanted: gateway,
-    unused: ipFromNumber(4, subnet.base),
-  };
+  const link = { nic: recorded.primaryNIC, unused: ipFromNumber(4, subnet.base), patience: 300 };
   const follower = await followNodes(
     {
       access: podAccess(),
@@ -45,7 +41,7 @@ export async function wireKubernetes(parts: Parts, signal: AbortSignal): Promise
       pool: () => poolView(services.ledger, parts.pool),
       setPeers: (peers) => parts.peerRoutes.set(peers),
       findHolder: async (from) =>
-        config.rangeCheck ? otherHolder(netlink, { ...question, from }) : undefined,
+        config.rangeCheck ? linkWitness(netlink, { ...link, from }).holderOf([gateway]) : undefined,
       health: parts.health,
       log: parts.telemetry.log,
     },

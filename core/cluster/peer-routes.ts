@@ -8,6 +8,7 @@ import {
   formatPrefix,
   isSingle,
   overlaps,
+  prefixAddress,
   prefixSize,
 } from "#core/address/prefix.ts";
 import { overlapsAmong } from "./block-index.ts";
@@ -65,6 +66,10 @@ export interface RoutePlan {
   readonly set: readonly PeerRoute[];
   readonly remove: readonly PeerRoute[];
   readonly unrouted: readonly Unrouted[];
+  /** Addresses that have moved here. The node answers ARP for them, so that their own node can find them without the store. */
+  readonly hosted: readonly Ip[];
+  /** The interfaces that lead to peers. */
+  readonly nics: readonly string[];
 }
 
 /** `own`: the blocks and single addresses that this node serves. */
@@ -104,6 +109,10 @@ export function planPeerRoutes(
     set: [...wanted.values()].filter((route) => !standing.has(routeText(route))),
     remove: host.ours.filter(({ block }) => !wanted.has(formatPrefix(block))),
     unrouted,
+    hosted: own.filter(isSingle).map(prefixAddress),
+    nics: host.addresses
+      .filter(({ network }) => wanted.values().some(({ via }) => containsIp(network, via)))
+      .map(({ nic }) => nic),
   };
 }
 

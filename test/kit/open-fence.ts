@@ -8,6 +8,7 @@ export const openFence: SelfFence = {
   givenUp: () => undefined,
   lost: async () => false,
   conflict: async () => undefined,
+  doubt: () => undefined,
   restored: async () => undefined,
   drain: async () => undefined,
   promise: async () => undefined,

@@ -1,41 +1,65 @@
-// Which other machine on the node's link has an address. Linux answers ARP for all of its addresses on every interface.
+// What the other machines on the node's link have. Their kernels answer by ARP, even while their brokers or the store are down.
 
 import { type Ip, type Mac, ip } from "#core/address/address.ts";
+import type { LinkWitness } from "#core/ports.ts";
+import type { Millis } from "#core/time.ts";
 import { openLinks } from "#broker/linux/links.ts";
 import type { Netlink } from "#broker/linux/netlink/netlink.ts";
-import { whoHas } from "#broker/linux/packets/arp-probe.ts";
+import { type ArpScan, scanLink } from "#broker/linux/packets/arp-scan.ts";
 
-/** A probe without a sender changes no neighbour table (RFC 5227). */
+/** A probe without a sender changes no neighbour table (RFC 5227). Linux answers it for its own addresses, on every interface. */
 const NO_SENDER = ip("0.0.0.0");
-const MAX_PROXIES = 4;
+/** More frames than this are not sent for one question. */
+const MAX_FRAMES = 2 ** 17;
 
-export interface LinkQuestion {
+export interface LinkChoice {
   /** The interface is the one that has this address, or else the one named `nic`. */
-  readonly from: Ip | undefined;
+  readonly from?: Ip | undefined;
   readonly nic: string | undefined;
-  readonly wanted: Ip;
-  /** An address beside `wanted` that no machine has. A router with proxy ARP answers for both. */
+  /** An address of the node's subnet that no machine has. A router with proxy ARP answers for it, and is ignored. */
   readonly unused: Ip;
+  /** How long each of three attempts waits. */
+  readonly patience: Millis;
 }
 
-/** Undefined where no other machine answers, or the link has no ARP. */
-export async function otherHolder(
-  netlink: Netlink,
-  { from, nic, wanted, unused }: LinkQuestion,
-): Promise<Mac | undefined> {
-  const links = await openLinks(netlink).observe();
-  const link =
-    links.find(({ addresses }) => addresses.some((address) => address.ip === from)) ??
-    links.find(({ name }) => name === nic);
-  if (link?.mac === undefined) return undefined;
-  // A second interface of this node may be on the same link.
-  const ignored = new Set(links.flatMap(({ mac }) => mac ?? []));
-  const question = { link: link.index, mac: link.mac, sender: NO_SENDER, ignored };
-  for (let proxies = 0; proxies < MAX_PROXIES; proxies++) {
-    const holder = await whoHas({ ...question, wanted });
-    const proxy = holder && (await whoHas({ ...question, wanted: unused }));
-    if (proxy === undefined) return holder;
-    ignored.add(proxy);
+export function linkWitness(netlink: Netlink, choice: LinkChoice): LinkWitness {
+  const { from, nic, unused, patience } = choice;
+
+  /** Nobody answers on a link without ARP. With `to`, the question has a sender, which a proxy entry needs. */
+  async function ask(wanted: readonly Ip[], to?: Mac): Promise<[Mac, ReadonlySet<Ip>][]> {
+    const links = await openLinks(netlink).observe();
+    const link =
+      links.find(({ addresses }) => addresses.some((address) => address.ip === from)) ??
+      links.find(({ name }) => name === nic);
+    const own = link?.addresses.find((address) => !address.ip.includes(":"))?.ip;
+    const sender = to === undefined ? NO_SENDER : own;
+    if (link?.mac === undefined || sender === undefined) return [];
+    const scan: ArpScan = { link: link.index, mac: link.mac, sender, patience, wanted };
+    const answers = await scanLink({ ...scan, wanted: [unused, ...wanted], ...(to && { to }) });
+    // A second interface of this node may be on the same link.
+    const others = new Set(links.flatMap(({ index, mac }) => (index === link.index ? [] : mac)));
+    return [...answers].filter(([mac, ips]) => !others.has(mac) && !ips.has(unused));
   }
-  return whoHas({ ...question, wanted });
+
+  return {
+    async holderOf(ips) {
+      const holders = await ask(ips);
+      return holders.find(([, held]) => ips.every((one) => held.has(one)))?.[0];
+    },
+    async hosted(blocks) {
+      // A node that serves an address of a block has that block's gateway too.
+      const hosts = await ask(blocks.map(({ gateway }) => gateway));
+      const most = Math.floor(MAX_FRAMES / hosts.length);
+      const found = await Promise.all(
+        hosts.map(([mac, gateways]) => {
+          const shared = blocks.filter(({ gateway }) => gateways.has(gateway));
+          return ask(
+            shared.flatMap(({ addresses }) => [...addresses().take(most)]).slice(0, most),
+            mac,
+          );
+        }),
+      );
+      return new Set(found.flat().flatMap(([, ips]) => [...ips]));
+    },
+  };
 }

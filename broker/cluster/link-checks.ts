@@ -1,0 +1,75 @@
+// What a node without a cloud learns from its link: that it is a clone, or that addresses have left it.
+
+import { type Ip, ipFromNumber, parseIp } from "#core/address/address.ts";
+import { parsePrefix, prefixLast } from "#core/address/prefix.ts";
+import type { Pool } from "#core/address/range.ts";
+import { decideHandOver } from "#core/decide/hand-over.ts";
+import { inWords } from "#core/errors.ts";
+import type { LinkWitness } from "#core/ports.ts";
+import { isOfPool } from "#core/space/pool.ts";
+import type { Telemetry } from "#broker/telemetry/telemetry.ts";
+import type { AddressHome } from "#state/pool-address.ts";
+import type { PoolFile } from "#state/pool-file.ts";
+import type { MovesLedger } from "./address-steps.ts";
+
+export interface LinkChecks {
+  /** The proof that the machine which wrote the state folder still runs elsewhere. `before`: that machine's address. */
+  original(before: string | undefined, isNewBoot: boolean): Promise<string | undefined>;
+  /** Ends the leases of the addresses that another node serves. True where there are such addresses. */
+  endMoved(): Promise<boolean>;
+}
+
+interface Options {
+  readonly link: LinkWitness;
+  readonly recorded: PoolFile;
+  readonly pool: Pool;
+  readonly services: { readonly leasing: MovesLedger };
+  readonly telemetry: Pick<Telemetry, "log">;
+  /** This machine's own address. */
+  readonly address: () => string | undefined;
+}
+
+export function linkChecks(options: Options): LinkChecks {
+  const { link, recorded, pool, services, telemetry } = options;
+  const unasked = (thrown: unknown): undefined =>
+    void telemetry.log.warn(`cannot ask the other nodes by ARP: ${inWords(thrown)}`);
+
+  function* servedIn({ subnet }: AddressHome): Generator<Ip> {
+    const block = parsePrefix(subnet);
+    if (block?.family !== 4) return;
+    for (let value = block.base; value <= prefixLast(block); value++)
+      if (isOfPool(pool, ipFromNumber(4, value))) yield ipFromNumber(4, value);
+  }
+
+  return {
+    async original(before, isNewBoot) {
+      const address = parseIp(before ?? "");
+      if (address === undefined || (!isNewBoot && address === options.address())) return undefined;
+      // The gateway alone proves nothing: a node that serves a moved address has it too.
+      const mac = await link.holderOf([address, recorded.gateway]).catch(unasked);
+      return mac && `the machine ${mac} has its address ${address} and its gateway`;
+    },
+    async endMoved() {
+      const blocks = [recorded, ...recorded.blocks].map((home) => ({
+        gateway: home.gateway,
+        addresses: () => servedIn(home),
+      }));
+      const moved = (await link.hosted(blocks).catch(unasked)) ?? [];
+      for (const ip of moved) {
+        telemetry.log.warn(`another node serves ${ip}, so this node's state is an old copy`);
+        await services.leasing.submit("REUSE", (ledger, now) => decideHandOver(ledger, ip, now));
+      }
+      return [...moved].length > 0;
+    },
+  };
+}
+
+/** Whether another node on the link has a lease of the address. */
+export async function isHosted(
+  link: LinkWitness | undefined,
+  ip: Ip,
+  { gateway }: AddressHome,
+): Promise<boolean> {
+  const hosted = await link?.hosted([{ gateway, addresses: () => [ip].values() }]);
+  return hosted?.has(ip) === true;
+}
