@@ -7,6 +7,7 @@ import type { Pool } from "#core/address/range.ts";
 import { isCloud } from "#core/platforms.ts";
 import { API_VERSION, type ClusterStatus } from "#api/contract.ts";
 import { asError, inWords } from "#core/errors.ts";
+import { countQuarantined } from "#core/ledger/handed-over.ts";
 import type { Lease } from "#core/ledger/lease.ts";
 import type { Closed } from "#core/ports.ts";
 import { SECOND } from "#core/time.ts";
@@ -210,7 +211,7 @@ const usageOf = ({
   used:
     ledger.count(pool.name, "leased") +
     ledger.count(pool.name, "cooling") +
-    ledger.count(pool.name, "quarantined"),
+    countQuarantined(ledger, pool),
 });
 
 /** An address that is leaving stays listed for a moment after the pool has let it go. */

@@ -13,7 +13,7 @@ import { isOfPool } from "#core/space/pool.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { type Move, leavingChanges } from "#cluster/moves/move-record.ts";
-import { readMoves } from "#cluster/moves/read-moves.ts";
+import { type KnownMove, readMoves } from "#cluster/moves/read-moves.ts";
 import { readBlock } from "#cluster/records.ts";
 import type { Member } from "#cluster/registration.ts";
 import { type Condition, type KeyChange, MAX_PAGE } from "#cluster/store.ts";
@@ -31,6 +31,9 @@ const LOCKED: Millis = 2 * SECOND;
 const SILENT: Millis = 30 * SECOND;
 /** A move takes a minute or two, and a reclaimer ends one that was left after three more. */
 const LATE: Millis = 10 * MINUTE;
+
+/** Moves that take their steps together. They share the writes of pool.json, the ledger and the store. */
+const AT_ONCE = 32;
 
 const LOST = "the store has lost where the address is";
 const HOSTED = "another node on the link still serves it; let that node reach the store first";
@@ -134,48 +137,55 @@ export function createMoves(options: MovesOptions): Moves {
     await dropReservations(new Set(moves.flatMap(({ ip, move }) => (stays(move) ? ip : []))));
     const isLate = ({ since }: Move) => Date.now() - Date.parse(since) > LATE;
     options.late(coming.flatMap(({ ip, move }) => (isLate(move) ? ip : [])));
-    const make = async (condition: Condition, changes: readonly KeyChange[]) => {
-      const conditions = [fence, condition];
-      return (await store.transaction({ id: randomUUID(), conditions, changes })).made;
-    };
     // What the comparison dropped leaves the served pool in a moment, and the store copy after that.
     let due: Millis | undefined = isFirst ? SOON : undefined;
     // All moves share one wait for the served pool, so that many VMs can migrate at once.
     const unserved: Ip[] = [];
-    for (const { ip, entry, move } of moves) {
-      const as = { key: entry.key, is: entry.revision };
+    async function advance({ ip, entry, move }: KnownMove): Promise<void> {
+      const conditions = [fence, { key: entry.key, is: entry.revision }];
+      const make = (changes: readonly KeyChange[]) =>
+        store.transaction({ id: randomUUID(), conditions, changes });
+      /** Takes the next step from the new record, without reading it again. */
+      const record = async (next: Move): Promise<void> => {
+        const outcome = await make([{ key: entry.key, value: JSON.stringify(next) }]);
+        if (!outcome.made) return void (due = 0);
+        await advance({ ip, entry: { ...entry, revision: outcome.revision }, move: next });
+      };
       const isLeaving = move.step === "releasing" && isSame(move.from, own);
       // One that is in its node's subnet, and was in nobody's pool, comes home by this way too.
       if (isLeaving && isSame(move.to, own) && (await inPoolFile(ip, hasAddress)))
-        await make(as, [{ key: entry.key }]);
+        await make([{ key: entry.key }]);
       else if (isLeaving && move.refused === "" && needsHolder(move)) {
         const file = await readPool();
         const refused =
           file?.away.includes(ip) === true ? LOST : "it is not an address of its pool";
         const next = file !== undefined && hasAddress(file, ip) ? { held: true } : { refused };
-        await make(as, [{ key: entry.key, value: JSON.stringify({ ...move, ...next }) }]);
-        due = 0;
+        await record({ ...move, ...next });
       } else if (isLeaving && move.refused === "") {
         const done =
           isSame(move.to, own) && (await isHosted(options.link, ip, move.home))
             ? { refused: HOSTED }
             : await release(ip, move, (to) => options.unreachable?.(central, to));
         if (done === undefined) unserved.push(ip);
-        else if (done.refused !== undefined)
-          await make(as, [{ key: entry.key, value: JSON.stringify({ ...move, ...done }) }]);
-        else if (await make(as, leavingChanges(central, ip, { ...move, ...done })))
+        else if (done.refused !== undefined) await record({ ...move, ...done });
+        else if ((await make(leavingChanges(central, ip, { ...move, ...done }))).made)
           options.tell({ event: "address.left", ip, to: move.to.node });
       } else if (move.step === "accepting" && isSame(move.to, own)) {
         // Until this stands it may be sent elsewhere, and nothing here may know of it.
-        await make(as, [{ key: entry.key, value: JSON.stringify({ ...move, step: "arriving" }) }]);
-        due = 0;
+        await record({ ...move, step: "arriving" });
       } else if (move.step === "arriving" && isSame(move.to, own)) {
         if (!(await accept(ip, move))) unserved.push(ip);
-        else if (await make(as, arrivalChanges(central, ip, await inPoolFile(ip, isHome)))) {
+        else if ((await make(arrivalChanges(central, ip, await inPoolFile(ip, isHome)))).made) {
           awaited = new Map([...awaited].filter(([, other]) => other !== ip));
           options.tell({ event: "address.arrived", ip, from: move.from.node });
         }
       }
+    }
+    for (let first = 0; first < moves.length; first += AT_ONCE) {
+      const steps = moves.slice(first, first + AT_ONCE).map(advance);
+      // No step may outlast the look that has failed.
+      await Promise.allSettled(steps);
+      await Promise.all(steps);
     }
     if (unserved.length > 0) return poolChange(unserved).then(() => 0);
     if (missing.length > 0) await findMissing(central);

@@ -37,6 +37,7 @@ import { type Moves, createMoves } from "./moves.ts";
 import { ownInCloud } from "./own-in-cloud.ts";
 import type { PeerFeedOptions } from "./peer-feed.ts";
 import type { SelfFence } from "./self-fence.ts";
+import { watchStrandedVms } from "./stranded-vms.ts";
 
 const [MOVED, LATE, MISSING, NOT_FETCHED] = [
   "moved-addresses",
@@ -92,6 +93,7 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
     joined,
     now,
     isPresent: (mac) => ports.isPresent(mac),
+    ranJustBefore: ports.ranJustBefore(),
     addressOf: (mac) => ledger.heldByGuest(mac)[0]?.ip,
   });
   const names = keepClusterNames({ ledger, isOwn, joined, health });
@@ -103,11 +105,21 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
   const fetch = addressFetcher({ node, isCloud: inCloud, joined, now, openHands: openCloudHands });
   const comingFor = (mac: Mac): Ip | undefined => joined() && moves.comingFor(mac);
   const failures = new Map<Ip, ProblemReport & { readonly at: number; readonly vm: string }>();
-  health.warn(NOT_FETCHED, () =>
-    [...failures].flatMap(([ip, { at, what, why, next }]) =>
-      isOwn(ip) || now() - at > HOUR ? [] : { what, why, next },
-    ),
-  );
+  const stranded = watchStrandedVms({
+    node,
+    follows: config.follow,
+    joined,
+    ports,
+    isServed: (mac, ip) => isOwn(ip) || ledger.heldByGuest(mac).length > 0,
+    now,
+  });
+  health.warn(NOT_FETCHED, () => {
+    const failed = [...failures].filter(([ip, { at }]) => !isOwn(ip) && now() - at <= HOUR);
+    return [
+      ...failed.map(([, { what, why, next }]) => ({ what, why, next })),
+      ...stranded.reports().filter((report) => !failed.some(([ip]) => ip === report.ip)),
+    ];
+  });
   const follower = createFollower({
     follows: config.follow,
     fetch,
@@ -128,7 +140,10 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
   });
   if (immovable === undefined) {
     for (const { mac } of ledger.leases()) if (mac !== undefined) departures.note(mac);
-    ports.watch((mac) => departures.note(mac));
+    ports.watch((mac, source) => {
+      departures.note(mac);
+      if (source !== undefined) stranded.note(mac, source);
+    });
   }
   if (config.follow) ports.watch((mac) => follower.note(mac));
   host.services.onCommit((changes) => {
@@ -149,7 +164,7 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
       moves,
       feeds: (central) => [names.feed(central), ...(config.follow ? [othersLeft(central)] : [])],
     },
-    tasks: [departures, names, follower],
+    tasks: [departures, names, follower, stranded],
     reservations: { node, names, fetch, immovable, joined },
     awaits: (mac) => follower.awaits(mac) || comingFor(mac) !== undefined,
     bring: (vm) => follower.bring(vm),

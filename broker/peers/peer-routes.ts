@@ -12,13 +12,14 @@ import {
 } from "#core/cluster/peer-routes.ts";
 import { BrokerError, asError } from "#core/errors.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
-import { createKeeper } from "#broker/keeper.ts";
+import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import type { Task } from "#broker/task.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import { peerFileText, readPeerFile, writePeerFile } from "./peer-file.ts";
 import { unroutedReports } from "./unrouted-reports.ts";
 
-const SETTLE: Millis = 20;
+/** Between two looks for one kind of cause. A new list does not wait for the looks that the kernel's changes have caused. */
+const REST: Millis = SECOND / 4;
 /** The kernel reports every change, so this only repeats a failed write of the file. */
 const PERIOD: Millis = 5 * MINUTE;
 const NO_PEERS: PeerList = { ranges: [], peers: [] };
@@ -47,10 +48,27 @@ export interface PeerRoutes extends Task {
   set(list: PeerList | undefined): void;
   /** The host's links, addresses or routes changed, or this node's blocks did. */
   touch(): void;
+  /** Whether routing is turned off. */
+  isOff(): boolean;
   /** The destinations that keep a guest's source address and pass the firewall. */
   ranges(): readonly Prefix[];
   /** Sets the one listener for changes of {@link PeerRoutes.ranges}. */
   onRanges(listener: () => void): void;
+}
+
+/** Touches the keeper at once, and then at most once in {@link REST}. */
+function throttled(keeper: Keeper): () => void {
+  let [isResting, isDue] = [false, false];
+  return function touch() {
+    isDue = isResting;
+    if (isResting) return;
+    isResting = true;
+    keeper.touch();
+    setTimeout(() => {
+      isResting = false;
+      if (isDue) touch();
+    }, REST).unref();
+  };
 }
 
 /** Restores the stored list's routes before it resolves. A node without a list reads nothing from the kernel. */
@@ -114,8 +132,6 @@ export async function openPeerRoutes(
     name: "peer routes",
     first: PERIOD,
     period: PERIOD,
-    settle: SETTLE,
-    longestRest: SECOND / 4,
     look,
     trouble: ({ message }) =>
       health.warn(FAILED, {
@@ -126,16 +142,18 @@ export async function openPeerRoutes(
       }),
     recovered: () => health.clear(FAILED),
   });
+  const [onHostChange, onList] = [throttled(keeper), throttled(keeper)];
   await keeper.begin(signal);
   return {
     name: keeper.name,
     run: (until) => keeper.run(until),
-    touch: () => void (mayHaveRoutes && keeper.touch()),
+    touch: () => void (mayHaveRoutes && onHostChange()),
+    isOff: () => isKnown && list === undefined,
     ranges: () => ranges,
     onRanges: (listener) => void (rangesChanged = listener),
     set(next) {
       [list, isKnown] = [next, true];
-      keeper.touch();
+      onList();
     },
   };
 }

@@ -2,9 +2,11 @@
 
 import { join } from "node:path";
 import { singlePrefix } from "#core/address/prefix.ts";
+import { isCloud } from "#core/platforms.ts";
 import { openPeerRoutePort } from "#broker/linux/peer-routes.ts";
 import type { Netlink } from "#broker/linux/netlink/netlink.ts";
 import { type PeerRoutes, openPeerRoutes } from "#broker/peers/peer-routes.ts";
+import { movedWithoutRoutes } from "#broker/peers/unrouted-reports.ts";
 import { blocksOf } from "#broker/setup/node-pool.ts";
 import type { Served } from "#broker/setup/served.ts";
 import type { Health } from "#broker/telemetry/health.ts";
@@ -39,5 +41,11 @@ export async function wirePeerRoutes(parts: Parts): Promise<PeerRoutes> {
     signal,
   );
   served.onChange(() => routes.touch());
+  if (served.config.store !== undefined && !isCloud(served.recorded.platform))
+    health.warn("unrouted-addresses", () => {
+      const { away, blocks } = served.recorded;
+      const moved = [...away, ...blocks.flatMap(({ ips = [] }) => ips)];
+      return routes.isOff() ? movedWithoutRoutes(moved) : undefined;
+    });
   return routes;
 }
