@@ -47,6 +47,12 @@ export function createStaticAddresses(options: StaticAddressesOptions): Keeper {
   const mayUse = (port: number, mac: Mac): boolean =>
     guards.ports.claim(port, mac).kind !== "refused" || !bridge.options.macCheck;
 
+  /** A veth is not checked until it has a lease, so its frames are not reported. */
+  const hasIdleVeth = (): boolean =>
+    Iterator.from(bridge.links.all()).some(
+      ({ peer }) => peer?.mac !== undefined && bridge.leases.of(peer.mac).length === 0,
+    );
+
   async function lease({ port, mac, ip }: ArpAnswer): Promise<boolean> {
     if (floatsOn(ledger, mac, ip)) {
       const isOwn = guards.ports.claim(port, mac).kind === "first";
@@ -116,7 +122,7 @@ export function createStaticAddresses(options: StaticAddressesOptions): Keeper {
         else if (held?.state !== "leased" && holder.kind !== "floating") unused.push(ip);
       }
       const link = bridge.links.bridge;
-      if (unused.length > 0 && link !== undefined && !guards.reportsSources()) {
+      if (unused.length > 0 && link !== undefined && (!guards.reportsSources() || hasIdleVeth())) {
         const questions = unused.map((ip) => ({ wanted: ip, sender: gatewayOf(ip) }));
         const answered = (answer: ArpAnswer): void => {
           if (unused.includes(answer.ip) && bridge.links.isOnBridge(bridge.links.get(answer.port)))

@@ -53,8 +53,8 @@ test("a reserved address works without DHCP, for its MAC alone, and while the br
   expect(await passes(node, own, mac(1), STATIC)).toBe(true);
 });
 
-test("without the MAC check, the broker finds a silent VM's static address by ARP", async () => {
-  await using node = await startNode({ daemon: ["--guest-mac-check=false"] });
+test.each([true, false])("ARP finds a static address behind a veth (MAC check: %s)", async (on) => {
+  await using node = await startNode({ daemon: on ? [] : ["--guest-mac-check=false"] });
   await run(await node.plugGuest("vm", mac(1)), `ip address add ${STATIC}/24 dev eth0`);
   await cli(node, `reserve ${STATIC} --mac ${mac(1)}`);
   await waitFor(async () => (await node.lease(STATIC))?.mac === mac(1), { what: "the lease" });
