@@ -13,7 +13,14 @@ function isPortRange(text: string): boolean {
 /** YAML reads a bare port as a number. */
 const nodePort = z.coerce
   .string()
-  .check(z.overwrite((text) => text.toLowerCase().replace(/^([0-9-]+)[/:](tcp|udp)$/, "$2/$1")))
+  .check(
+    z.overwrite((text) =>
+      text
+        .toLowerCase()
+        .replace(/^([0-9-]+)[/:](tcp|udp)$/, "$2/$1")
+        .replace(/^(tcp|udp):/, "$1/"),
+    ),
+  )
   .check(z.refine(isPortRange, "is not a port such as 22, udp/53 or tcp/8000-8100"));
 const address = z
   .string()

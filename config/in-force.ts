@@ -2,6 +2,7 @@
 
 import { parseIp } from "#core/address/address.ts";
 import { formatPrefix, parsePrefix } from "#core/address/prefix.ts";
+import { capabilitiesOf, isCloud } from "#core/platforms.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
 import type { Config } from "./load.ts";
@@ -107,6 +108,8 @@ const NEEDS: Partial<Record<SettingName, SettingName>> = {
   reclaimer: "store",
   rejoin: "store",
   follow: "store",
+  bootGate: "kubernetes",
+  rangeCheck: "kubernetes",
   webTlsCert: "webAddr",
   webTlsKey: "webAddr",
   webTokenFile: "webAddr",
@@ -122,12 +125,43 @@ export function idleSettings(config: Config, pool: PoolFile | undefined): IdleSe
       const other = settings[needed].key;
       return [{ key, why: `it needs ${other}`, next: `set ${other}, or remove ${key}` }];
     }
+    const obstacle = isOff(config[name]) ? undefined : obstacleTo(name, config, pool);
+    if (obstacle !== undefined)
+      return [{ key, why: obstacle, next: `remove ${key}, then systemctl reload cocoon-net` }];
     const recorded = pool === undefined ? undefined : RECORDED[name]?.(pool);
     if (pool === undefined || recorded === undefined || isSame(name, config, recorded, pool))
       return [];
     const why = `the ${config.sources[name]} says ${valueInWords(config[name])}, but the node was set up with ${valueInWords(recorded)}`;
     return [{ key, why, next: `${commandFor(name, pool)}; or remove ${key}` }];
   });
+}
+
+/** Why this node cannot use a setting that is turned on. */
+function obstacleTo(
+  name: SettingName,
+  config: Config,
+  pool: PoolFile | undefined,
+): string | undefined {
+  if (name === "makeDefault" && config.vmsOnly) return "vms-only leaves pods to another network";
+  if (pool === undefined) return undefined;
+  const { movesAddresses, securityGroups } = capabilitiesOf(pool.platform);
+  const unsupported = `platform ${pool.platform} does not support it`;
+  switch (name) {
+    case "warmAddresses":
+      return recordedSize(pool) === "auto"
+        ? undefined
+        : "only a node that was set up with init --pool-size auto grows";
+    case "movable":
+      return movesAddresses ? undefined : `platform ${pool.platform} does not use it`;
+    case "follow":
+      return movesAddresses || !isCloud(pool.platform) ? undefined : unsupported;
+    case "securityGroup":
+    case "authorizeVpcIngress":
+    case "volcengineProject":
+      return securityGroups ? undefined : unsupported;
+    default:
+      return undefined;
+  }
 }
 
 function isSame(name: SettingName, config: Config, recorded: unknown, pool: PoolFile): boolean {

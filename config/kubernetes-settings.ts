@@ -22,6 +22,6 @@ export const kubernetesSettings = {
   vmsOnly: setting("switch", "vms-only", offByDefault, {
     meaning:
       "Leave pods to the cluster's own network. Only the VMs' conflist is written, once another sorts before it.",
-    usedBy: ["init", "adopt", "takeover", "daemon", "doctor"],
+    usedBy: ["init", "adopt", "takeover", "daemon", "conflist", "doctor"],
   }),
 } as const;

@@ -1,10 +1,11 @@
 // Task: keeps both conflists as they should be, from when the broker can serve what they promise.
 
 import { hasCocoon, openBootGate, removeBootGate } from "#conflist/boot-gate.ts";
-import type { Conflist } from "#conflist/conflist.ts";
+import { type Conflist, containerNetwork } from "#conflist/conflist.ts";
 import { buildContainerNetwork } from "#conflist/container-network.ts";
 import {
   AGREEING_COMMAND,
+  defaultNetwork,
   keptDefault,
   keptInWords,
   listNetworks,
@@ -103,6 +104,18 @@ export function createConflists(options: ConflistsOptions): Keeper {
     await rememberGuestMtu(config.guestMtuPath, conflist);
   }
 
+  /** The file dates from before `vms-only`. The broker does not remove it, because pods may still use it. */
+  async function reportLeftover(folder: string): Promise<void> {
+    const { fileName } = containerNetwork;
+    if (defaultNetwork(await listNetworks(folder))?.fileName !== fileName)
+      return health.clear(ABOUT);
+    health.warn(ABOUT, {
+      what: "The setting vms-only has no effect",
+      why: `${fileName} is still the first network in ${folder}`,
+      next: "install the pods' network, and then remove that file",
+    });
+  }
+
   /** Read anew until it is so: the operator may agree while the broker runs. */
   async function isAgreed(folder: string): Promise<boolean> {
     const pool = await readPoolFile(config.poolFile);
@@ -131,7 +144,8 @@ export function createConflists(options: ConflistsOptions): Keeper {
       if (config.kubernetes && !isReady()) return WAITING;
       try {
         // First, because a runtime takes the first network it finds, and the VMs' network gives containers no address.
-        if (!config.vmsOnly) await writeForContainers(folder, isGated);
+        if (config.vmsOnly) await reportLeftover(folder);
+        else await writeForContainers(folder, isGated);
       } finally {
         await writeForGuests(config.cniConfDir, folder);
         if (!hasBeenReady && isReady()) {

@@ -54,6 +54,14 @@ export function conflistCommand(context: Context): Command {
   return command.action(async () => {
     const config = await context.config(command);
     const { mtu, write, dryRun }: Options = command.opts();
+    if (config.makeDefault && config.vmsOnly)
+      throw new BrokerError(
+        "invalid-config",
+        "vms-only leaves the default network to the cluster",
+        {
+          hint: "turn vms-only off, or leave out --make-default",
+        },
+      );
     // --write also works on a node that has no pool.json to record the consent in.
     const pool = write ? await readPoolFile(config.poolFile) : undefined;
     if (config.makeDefault && !dryRun && (!write || pool !== undefined))
@@ -81,6 +89,12 @@ export function conflistCommand(context: Context): Command {
         : planned.map(({ path, text }) => `# ${path}\n${text}`).join(""),
     );
     if (!write || dryRun) return;
+    if (config.vmsOnly && change.after?.fileName === guestNetwork.fileName)
+      throw new BrokerError(
+        "invalid-config",
+        `nothing was written: ${guestNetwork.fileName} would be the first network, and pods would get no address`,
+        { hint: "install the pods' network first, with a file name that sorts before 30-" },
+      );
     if (change.displaces && !config.makeDefault && pool?.makeDefault !== true)
       throw needsConsent(change);
     if (pool !== undefined) await keepInheritedGuards(config);
@@ -132,6 +146,11 @@ async function plan(
   mtu: { readonly containers: number; readonly guests: number | undefined },
 ): Promise<readonly PlannedConflist[]> {
   const { bridge, socket, spoolPath: spool, cniConfDir } = config;
+  const guests = await planGuestNetwork(
+    { ...config, ...(await chooseGuestChecks(config)) },
+    mtu.guests,
+  );
+  if (config.vmsOnly) return [await inFolder(cniConfDir, guests)];
   const { conflist, problem } = await buildContainerNetwork({
     bridge,
     mtu: mtu.containers,
@@ -141,10 +160,6 @@ async function plan(
     pluginFolders: await pluginFolders(config.cniBinDir),
   });
   if (problem !== undefined) terminal.err(`warning: ${inWords(problem)}\n`);
-  const guests = await planGuestNetwork(
-    { ...config, ...(await chooseGuestChecks(config)) },
-    mtu.guests,
-  );
   return [await inFolder(confFolder, conflist), await inFolder(cniConfDir, guests)];
 }
 

@@ -1,6 +1,6 @@
 // What doctor checks of the machine itself: rights, kernel, programs, container runtime, disk and clock.
 
-import { containerNetwork } from "#conflist/conflist.ts";
+import { containerNetwork, guestNetwork } from "#conflist/conflist.ts";
 import {
   AGREEING_COMMAND,
   defaultNetwork,
@@ -105,6 +105,15 @@ export function checkPlugins({ plugins: found }: MachineFacts): Finding {
 export function checkDefaultNetwork(facts: MachineFacts, config: DoctorConfig): Finding {
   const { networks, pool } = facts;
   const first = defaultNetwork(networks);
+  if (config.vmsOnly === true)
+    return first === undefined ||
+      [containerNetwork, guestNetwork].some(({ network }) => network === first.network)
+      ? warning(
+          "default network",
+          `vms-only is set, but the first network in ${config.cniConfDir} is ${first?.fileName ?? "missing"}`,
+          "install the pods' network, with a file name that sorts before 29-",
+        )
+      : ok("default network", `${first.network} (${first.fileName})`);
   if (first === undefined)
     return warning(
       "default network",

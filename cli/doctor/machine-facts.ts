@@ -74,7 +74,8 @@ export interface MachineFacts {
 export type DoctorConfig = Pick<
   Config,
   "stateDir" | "socket" | "bridge" | "cniConfDir" | "poolFile" | "guestMacCheck" | "store"
->;
+> &
+  Partial<Pick<Config, "vmsOnly">>;
 
 const runtimeSockets: readonly (readonly [name: string, path: string])[] = [
   ["containerd", "/run/containerd/containerd.sock"],

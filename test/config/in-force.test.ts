@@ -110,6 +110,26 @@ test("settings that agree with pool.json are not reported, and no password is sh
   expect(JSON.stringify(settingsInForce(config, pool))).not.toContain("hunter2");
 });
 
+test.each([
+  ["boot-gate", "true", "local", "needs kubernetes"],
+  ["warm-addresses", "20", "local", "--pool-size auto"],
+  ["movable", "true", "local", "remove movable"],
+  ["follow", "true", "volcengine", "does not support"],
+  ["security-group", "[sg-1]", "gke", "does not support"],
+  ["make-default", "true", "local", "vms-only"],
+] as const)("%s: %s is reported on %s", async (key, value, platform, words) => {
+  const readFile = () => `store: etcd://h:1\nvms-only: true\n${key}: ${value}\n`;
+  const idle = idleSettings(await loadConfig({ environment: {}, readFile }), { ...pool, platform });
+  expect(idle).toMatchObject([{ key }]);
+  expect(JSON.stringify(idle)).toContain(words);
+  expect(JSON.stringify(idle)).not.toContain("teardown");
+});
+
+test("a node port is read with its protocol on either side", async () => {
+  const { allowNodePort } = await load({ COCOON_NET_ALLOW_NODE_PORT: "TCP:80,53/udp,udp:5-9" });
+  expect(allowNodePort).toEqual(["tcp/80", "udp/53", "udp/5-9"]);
+});
+
 test("numbers in the file are read as they are written where a setting takes text", async () => {
   const readFile = () => "node-name: 0123\nweb-addr: 8080\nsecurity-group: [1.10]\n";
   const config = await loadConfig({ environment: {}, readFile });

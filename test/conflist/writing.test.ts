@@ -44,6 +44,16 @@ test("--write honours --dry-run and another default network, and JSON says what 
   expect(await listed()).toMatchObject([{ differs: false }, { differs: false }]);
 });
 
+test("with vms-only, only the VMs' conflist is written, and never as the first", async () => {
+  await using at = await host();
+  expect(await at.run("--write", "--vms-only")).toMatchObject({ code: 2 });
+  expect(await readdir(at.conf)).toEqual([]);
+  await writeFile(join(at.conf, "10-calico.conflist"), '{"name":"calico"}');
+  expect(await at.run("--write", "--vms-only", "--make-default")).toMatchObject({ code: 2 });
+  expect(await at.run("--write", "--vms-only")).toMatchObject({ code: 0 });
+  expect(await readdir(at.conf)).toEqual(["10-calico.conflist", "30-cocoon-dhcp.conflist"]);
+});
+
 test("additions stay, our own keys are corrected, and a byte order mark is removed", async () => {
   await using at = await host();
   await at.run("--write");
