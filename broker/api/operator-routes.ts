@@ -20,15 +20,20 @@ export interface OperatorHandlers {
   removeBlock(request: RemovalRequest): Promise<RemovalAnswer>;
 }
 
+const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[-+ ]\d\d:\d\d)$/i;
+
 export function historyQueryOf(query: URLSearchParams): HistoryQuery {
   const number = (name: string, least: number, most: number): number | undefined => {
     const text = query.get(name);
     if (text === null) return undefined;
-    if (/^\d+$/.test(text) && Number(text) >= least && Number(text) <= most) return Number(text);
+    // A query turns the + of an offset into a blank.
+    const isDate = name !== "limit" && RFC_3339.test(text);
+    const value = isDate ? Date.parse(text.replace(/ (?=\d\d:\d\d$)/, "+")) : Number(text);
+    if ((isDate || /^\d+$/.test(text)) && value >= least && value <= most) return value;
     throw new BrokerError(
       "invalid-request",
       `\`${name}\` is not a whole number from ${least} to ${most}`,
-      { hint: "times are milliseconds since 1970" },
+      { hint: "times are milliseconds since 1970, or RFC 3339" },
     );
   };
   const only = query.get("only") ?? undefined;

@@ -114,6 +114,7 @@ async function inputOf(
     const { values, warnings } = readBodyKeys(await readJson(request), query, keys.body);
     if (keys.isStrict && warnings.length > 0)
       throw new BrokerError("invalid-request", "the request has an unknown key", {
+        details: warnings.map((warning) => warning.replace(/ was ignored;[^;]*$/, "")).join("; "),
         hint: `send only ${keys.body.join(", ")}`,
       });
     addWarnings(response, warnings);

@@ -36,7 +36,10 @@ export function createHostsFile({ folder, ledger, onCommit, health }: HostsFileO
       const { entries, invalid, colliding } = vmHosts(ledger);
       hasNames = entries.length + invalid.length + colliding.length > 0;
       health.warn(NAMES, [
-        ...skipped(invalid, "a host name has only letters, digits, hyphens and dots"),
+        ...skipped(
+          invalid,
+          "a host name has only letters, digits, hyphens and dots, and is not a number or localhost",
+        ),
         ...skipped(colliding, "several VMs have that name"),
       ]);
       const text = HEADER + entries.map(({ ip, name }) => `${ip} ${name}\n`).join("");

@@ -3,9 +3,11 @@
 import type { Command } from "commander";
 import { type Ip, parseIp } from "#core/address/address.ts";
 import { containsIp, formatPrefix } from "#core/address/prefix.ts";
+import { isStatic } from "#core/ledger/static-lease.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { type FoundAddress, findAddress } from "#cluster/find-address.ts";
 import { type PlanEntry, planAround } from "#cluster/find-in-plan.ts";
+import { nameReservedAt } from "#cluster/moves/reserved-names.ts";
 import { readClusterConfig } from "#cluster/records.ts";
 import type { Context } from "#cli/context.ts";
 import { tellNonsense } from "#cli/nonsense-text.ts";
@@ -47,18 +49,21 @@ interface Explained extends FoundAddress {
   readonly plan: readonly PlanEntry[];
   /** The cluster's range that contains the address. */
   readonly range: string | undefined;
+  /** The VM name of a reservation of the cluster. */
+  readonly reservedFor: string | undefined;
 }
 
 async function explain(central: CentralStore, ip: Ip): Promise<Explained> {
-  const [found, plan, [entry]] = await Promise.all([
+  const [found, plan, [entry], reservedFor] = await Promise.all([
     findAddress(central, ip),
     planAround(central, ip),
     central.store.get([central.keys.config]),
+    nameReservedAt(central, ip),
   ]);
   const config = readClusterConfig(entry?.value ?? "");
   const range =
     "value" in config ? config.value.parents.find((one) => containsIp(one, ip)) : undefined;
-  return { ...found, plan, range: range && formatPrefix(range) };
+  return { ...found, plan, range: range && formatPrefix(range), reservedFor };
 }
 
 function forPrograms(explained: Explained): object {
@@ -88,7 +93,8 @@ function planPair({
 }
 
 /** Of an address that no node has leased. */
-function stateInPlan({ plan, range, blocks }: Explained): string {
+function stateInPlan({ plan, range, blocks, reservedFor }: Explained): string {
+  if (reservedFor !== undefined) return "reserved";
   if (range !== undefined || blocks.length > 0) return "free, according to the store";
   const holder = plan.find(({ kind }) => kind !== "IPPool");
   if (holder?.coolDownUntil !== undefined) return `cooling down until ${holder.coolDownUntil}`;
@@ -107,6 +113,7 @@ function forPeople(found: Explained, now: number): string {
     const at = Date.parse(text);
     return Number.isNaN(at) ? undefined : `${relative(at, now)} (${text})`;
   };
+  const isEndless = isStatic({ state: "leased", until: Date.parse(lease?.expiry ?? "") });
   const pairs: readonly (readonly [string, string | undefined])[] = [
     ["address", ip],
     ["conflict", conflict],
@@ -119,11 +126,12 @@ function forPeople(found: Explained, now: number): string {
     ],
     ["moving", move && `from ${move.from.node} to ${move.to.node}, begun ${time(move.since)}`],
     ["state", lease?.state ?? stateInPlan(found)],
+    ["reserved", found.reservedFor && `for VM ${found.reservedFor}`],
     ["node", lease?.node],
     ["name", lease?.name],
     ["owner", lease?.holder],
     ["since", time(lease?.since)],
-    ["until", time(lease?.expiry)],
+    ["until", isEndless ? "no end (static)" : time(lease?.expiry)],
     ["mac", lease?.mac],
     ["vm", lease?.vmID],
     ...nodes.map(({ node, isAlive, record }) => {

@@ -6,6 +6,7 @@ import { formatPrefix } from "#core/address/prefix.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { type PlanEntry, namedInPlan } from "#cluster/find-in-plan.ts";
+import { readReserved, reservedKey } from "#cluster/moves/reserved-names.ts";
 import { readAddressPage } from "#cluster/read-addresses.ts";
 import { readBlocks } from "#cluster/registration.ts";
 
@@ -43,6 +44,9 @@ async function search(central: CentralStore, subject: string): Promise<FoundName
       if (vmID === subject || isAbout({ name, mac, owner: holder }, subject)) ips.push(ip);
     after = page.next;
   } while (after !== undefined && ips.length <= MAX_ADDRESSES);
+  const [entry] = await central.store.get([reservedKey(central.keys, subject)]);
+  const reserved = readReserved(entry?.value ?? "")?.ip;
+  if (reserved !== undefined && !ips.includes(reserved)) ips.unshift(reserved);
   const blocks = (await readBlocks(central.store, central.keys))
     .filter(({ node }) => node === subject)
     .map(({ prefix }) => formatPrefix(prefix));

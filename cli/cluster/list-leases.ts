@@ -10,6 +10,7 @@ import {
   readAddressesOf,
 } from "#cluster/read-addresses.ts";
 import { meaningsOf } from "#core/address/address.ts";
+import { isStatic } from "#core/ledger/static-lease.ts";
 import { type Context, lenientConfig } from "#cli/context.ts";
 import { tellNonsense } from "#cli/nonsense-text.ts";
 import { showAnswer } from "#cli/output.ts";
@@ -98,7 +99,9 @@ function clusterTable(leases: readonly SeenAddress[], wide: boolean, now: number
       lease.state,
       lease.holder || "-",
       time(lease.since),
-      time(lease.expiry),
+      isStatic({ state: "leased", until: Date.parse(lease.expiry) })
+        ? "static"
+        : time(lease.expiry),
       ...(wide ? [String(lease.epoch), lease.mac || "-", lease.vmID || "-"] : []),
       lease.name ?? "-",
     ]),

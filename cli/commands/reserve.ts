@@ -90,7 +90,7 @@ export function reserveCommand(context: Context): Command {
 
 async function matching(
   client: ApiClient,
-  { ip, mac, vm, floating }: ReservationRequest,
+  { ip, mac, vm, floating, cluster }: ReservationRequest,
 ): Promise<readonly ReservationAnswer[]> {
   const wantedMac = parseMac(mac ?? "") ?? mac;
   return (await client.reservations()).filter(
@@ -98,6 +98,7 @@ async function matching(
       (ip ?? one.ip) === one.ip &&
       (wantedMac ?? one.mac) === one.mac &&
       (vm ?? one.vm) === one.vm &&
+      (cluster ?? one.cluster) === one.cluster &&
       (floating === undefined ||
         (one.floating !== undefined && floating.every((name) => one.floating?.includes(name)))),
   );
@@ -132,5 +133,10 @@ const reservationTable = (reservations: readonly ReservationAnswer[]): string =>
     ? "No reservations.\n"
     : formatTable(
         ["IP", "FOR", "STATE", "DETAIL"],
-        reservations.map((one) => [one.ip, holderOf(one), one.state, one.detail ?? "-"]),
+        reservations.map((one) => [
+          one.ip,
+          holderOf(one) + (one.cluster === true ? " (cluster)" : ""),
+          one.state,
+          one.detail ?? "-",
+        ]),
       );

@@ -8,6 +8,7 @@ import type { NodeReader } from "#broker/offline/stored-node.ts";
 import { meaningsOf, parseIp, parseMac } from "#core/address/address.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import type { Config } from "#config/load.ts";
+import { readPoolFile } from "#state/pool-file.ts";
 import { type Context, lenientConfig } from "#cli/context.ts";
 import { forPrograms } from "#cli/leases/lease-table.ts";
 import { isForPrograms, isWide, outputOption, showAnswer } from "#cli/output.ts";
@@ -80,11 +81,22 @@ export function whyCommand(context: Context): Command {
         context,
         command,
         question,
-        found,
+        (await hasLeft(config, subject)) && at === undefined
+          ? {
+              ...found,
+              notes: [`Moved to another node. Next: cocoon-net why --cluster ${subject}`],
+            }
+          : found,
         problems instanceof BrokerError ? [] : problems,
       );
     },
   );
+}
+
+/** Whether the subject is an address of this node's subnet that another node serves now. */
+async function hasLeft({ poolFile }: Config, subject: string): Promise<boolean> {
+  const pool = await readPoolFile(poolFile).catch(() => undefined);
+  return pool?.away.some((ip) => ip === subject) === true;
 }
 
 function subjectOf(text: string): string {
@@ -198,7 +210,7 @@ async function show(
         ? eventsText(events, context.now(), context.terminal.screen !== undefined && !wide)
         : "",
       truncated && at === undefined && !wide ? "Older entries: --output wide\n" : "",
-      address?.excluded === undefined
+      address?.excluded === undefined || notes.length > 0
         ? ""
         : `In a cluster, try: cocoon-net why --cluster ${subject}\n`,
     ]

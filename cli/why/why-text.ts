@@ -64,7 +64,7 @@ function routeInWords(route: AddressAnswer["route"]): string {
   return route.expected ? "MISSING" : "none";
 }
 
-const holderOf = ({ name, owner }: Holding): string => name ?? owner;
+const holderOf = ({ name, owner }: Holding): string => name ?? owner.replace(/^guest /, "VM ");
 
 /** The answer in one line for each address. */
 export function summaryText(

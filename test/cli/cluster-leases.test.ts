@@ -1,6 +1,7 @@
 // The addresses of all nodes, from the central store: a page of them, one node's, and one by itself.
 
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { STATIC_UNTIL } from "#core/ledger/static-lease.ts";
 import { type SmallCluster, smallCluster } from "#test/kit/small-cluster.ts";
 import { runHere } from "./run-here.ts";
 
@@ -56,6 +57,14 @@ test("a MAC without separators is found, unless it is also a name", async () => 
   await cluster.lease("10.1.10.7", "b", { name: "525400123456" });
   const named = await run("why --cluster 525400123456");
   expect(named.out.match(/^address +\S+/gm)).toEqual([expect.stringContaining("10.1.10.7")]);
+});
+
+test("why finds a reservation of the cluster, and a static lease has no end", async () => {
+  await cluster.put(cluster.central.keys.reserved("db"), '{"name":"db","ip":"10.1.10.9"}');
+  for (const subject of ["db", "10.1.10.9"])
+    expect((await run(`why --cluster ${subject}`)).out).toMatch(/^reserved +for VM db$/m);
+  await cluster.lease("10.1.10.9", "b", { expiry: new Date(STATIC_UNTIL).toISOString() });
+  expect((await run("leases --cluster 10.1.10.9")).out).toContain("static");
 });
 
 test("a page has a thousand, and says where the next begins", async () => {

@@ -4,6 +4,7 @@ import { appendFileSync, readdirSync, rmSync, statSync, writeFileSync } from "no
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { type HistoryQuery, isAbout } from "#api/history.ts";
+import { historyQueryOf } from "#broker/api/operator-routes.ts";
 import { createHistoryWriter } from "#broker/history/history-writer.ts";
 import { readHistory } from "#broker/history/read-history.ts";
 import { DAY } from "#core/time.ts";
@@ -62,6 +63,11 @@ test("twelve digits are a name or container ID first, and then a MAC", async () 
   expect(await names({ subject: "525400123457" })).toEqual(["pod"]);
   expect(await names({ subject: "52-54-00-12-34-57" })).toEqual(["web"]);
 });
+
+test.each(["1767225600000", "2026-01-01T00:00:00Z", "2026-01-01T08:00:00.000+08:00"])(
+  "the API reads the time %s",
+  (time) => expect(historyQueryOf(new URLSearchParams(`at=${time}`)).at).toBe(Date.UTC(2026, 0)),
+);
 
 test("entries go after 30 days, and all go when the history is turned off", async () => {
   const { writer, clock, names, open, files } = await history();
