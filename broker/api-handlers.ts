@@ -5,6 +5,7 @@ import { decideForget } from "#core/decide/detach.ts";
 import { decideLabel } from "#core/decide/label.ts";
 import { decideSetAside } from "#core/decide/set-aside.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
+import { isHandedOver } from "#core/ledger/handed-over.ts";
 import { type Lease, describeOwner } from "#core/ledger/lease.ts";
 import type { Pool } from "#core/address/range.ts";
 import type { ForgetAnswer, StatusAnswer } from "#api/contract.ts";
@@ -66,10 +67,11 @@ export function createApiHandlers(options: ApiHandlersOptions): ApiHandlers {
       const usage =
         look && lease !== undefined ? ((await options.usageOf(lease)) ?? "") : undefined;
       const present = await options.routeStands(ip);
+      const mac = lease && isHandedOver(pool, lease) ? undefined : lease?.mac;
       return {
         ...addressView(leasing.ledger, pool, ip, clock.ahead(), options.portOf, options.stateOf),
         route: { present, expected: lease?.state === "leased" && lease.routed },
-        ...(lease?.mac === undefined ? {} : { neighbour: { mac: lease.mac } }),
+        ...(mac === undefined ? {} : { neighbour: { mac } }),
         ...(usage === undefined ? {} : { usage }),
         history: telemetry.recent(ip).map(eventView),
       };

@@ -8,6 +8,7 @@ import { type Lease, ownerInWords } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { describeHolder } from "#core/ledger/reservations.ts";
 import type { Millis } from "#core/time.ts";
+import { isHandedOver } from "#core/ledger/handed-over.ts";
 import { type PortOf, type StateOf, nameOf, poolView } from "#broker/api/views.ts";
 import type { History } from "#broker/history/history.ts";
 import { mapAddresses } from "#web/address-maps.ts";
@@ -99,11 +100,12 @@ export function nodeView(source: NodeSource): (query: Query) => Promise<View> {
   };
 }
 
-function* holdersOf({ ledger, clock, portOf, stateOf }: NodeSource): Iterable<Holder> {
+function* holdersOf({ ledger, pool, clock, portOf, stateOf }: NodeSource): Iterable<Holder> {
   const ahead = clock.ahead();
   // A copy, because the ledger changes while the map is built.
   for (const lease of Array.from(ledger.leases())) {
     const { ip, mac, state, guest } = lease;
+    if (isHandedOver(pool, lease)) continue;
     if (state === "cooling" && ledger.reservations.at(ip) !== undefined) continue;
     const place = state === "leased" && mac !== undefined ? portOf(mac) : undefined;
     const name = state === "leased" ? (nameOf(lease) ?? ownerInWords(lease.owner)) : "no holder";

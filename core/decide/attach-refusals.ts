@@ -3,15 +3,17 @@
 import type { Ip } from "#core/address/address.ts";
 import { type Pool, type RangeSet, describeSet, rangeFor } from "#core/address/range.ts";
 import { BrokerError } from "#core/errors.ts";
+import { countQuarantined } from "#core/ledger/handed-over.ts";
 import { type ContainerOwner, type Lease, ownerInWords } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { idleReservations } from "./capacity.ts";
 
 /** host-local's beginning of the message, then what the pool looks like and what to do. */
 export function exhausted(ledger: Ledger, pool: Pool, ranges: RangeSet): BrokerError {
-  const states = (["leased", "offered", "cooling", "quarantined"] as const).map(
+  const states = (["leased", "offered", "cooling"] as const).map(
     (state) => `${state} ${ledger.count(pool.name, state)}`,
   );
+  states.push(`quarantined ${countQuarantined(ledger, pool)}`);
   const reserved = idleReservations(ledger, pool);
   if (reserved > 0) states.push(`reserved ${reserved}`);
   return new BrokerError(

@@ -4,6 +4,7 @@ import { type Family, type Ip, type Mac, ipFamily } from "#core/address/address.
 import { chooseAddress, cursorName } from "./choose-address.ts";
 import { type Decision, unchanged } from "./effects.ts";
 import type { ReleaseReason } from "#core/events.ts";
+import { countQuarantined } from "#core/ledger/handed-over.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import type { GuestDetails, GuestOwner } from "#core/ledger/lease.ts";
 import {
@@ -230,7 +231,7 @@ export function decideDecline(
   const draft = new Draft(ledger);
   const owner: GuestOwner = { kind: "guest", mac };
   const { now } = moment;
-  const quarantined = BigInt(ledger.count(pool.name, "quarantined"));
+  const quarantined = BigInt(countQuarantined(ledger, pool));
   const hasRoom = quarantined < sizeFor(pool, ipFamily(ip)) / QUARANTINE_SHARE;
   const rest = { ip, pool: pool.name, mac, since: now, routed: false } as const;
   const sequence = draft.nextSequence();

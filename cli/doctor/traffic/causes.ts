@@ -7,7 +7,7 @@ import type { Ip } from "#core/address/address.ts";
 import { asError } from "#core/errors.ts";
 import { NO_ANSWER, type Outcome } from "./exchange.ts";
 import { nodeNamespace, runIp } from "./namespace.ts";
-import type { Path } from "./paths.ts";
+import type { Path, PeerGateway } from "./paths.ts";
 import { dropIn, isTraced } from "./trace.ts";
 
 export interface Cause {
@@ -34,6 +34,10 @@ export async function findCause(
     };
   const routes = await routesOf(path, bridge);
   const wrong = routes.find(({ isRight }) => !isRight);
+  const [request] = routes;
+  const unrouted =
+    path.peer && request && forwards(bridge) && (await peerCause(path.peer, request));
+  if (unrouted) return unrouted;
   if (wrong !== undefined) return routeCause(wrong, bridge);
   if (failed.size !== undefined)
     return {
@@ -76,9 +80,12 @@ interface Route {
 }
 
 /** The node's routes for the request and for the reply. */
-async function routesOf({ from, to, source, destination }: Path, bridge: string): Promise<Route[]> {
+async function routesOf(
+  { from, to, source, destination, peer }: Path,
+  bridge: string,
+): Promise<Route[]> {
   const entry = from === "node" ? "" : bridge;
-  const exit = to === "target" ? undefined : to === "gateway" ? "" : bridge;
+  const exit = to === "target" || peer !== undefined ? undefined : to === "gateway" ? "" : bridge;
   const request = await lookUp(source.ip, destination.ip, entry, exit);
   if (!request.isRight) return [request];
   const reply = await lookUp(destination.ip, source.ip, request.out, entry);
@@ -129,6 +136,25 @@ async function routeCause(route: Route, bridge: string): Promise<Cause> {
   };
 }
 
+/** Undefined where the node routes the gateway through its own node. */
+async function peerCause(
+  { node, address, block }: PeerGateway,
+  { text, out }: Route,
+): Promise<Cause | undefined> {
+  if (text.includes(` via ${address} `)) return undefined;
+  const toNode = await runIp(nodeNamespace, "route", "get", address).catch(() => undefined);
+  if (toNode === undefined || toNode.includes(" via "))
+    return {
+      text: `${node} (${address}) is not on the same link as this node, so the network must route between them`,
+      remedy: `the network needs the route ${block} via ${address}, and a route to this node's blocks for the replies`,
+    };
+  return {
+    text: `this node does not route ${block} through ${node} (${address}): ${out === "" ? text : `its route is ${text}`}`,
+    remedy:
+      "cocoon-net status says why; if cocoon-net cluster show says that routes are off: cocoon-net cluster edit --routes on",
+  };
+}
+
 const forwards = (link: string): boolean =>
   readFileSync(`/proc/sys/net/ipv4/conf/${link}/forwarding`, "utf8").trim() !== "0";
 
@@ -156,7 +182,12 @@ function filterPath(route: Route, { protocol, port, serverPort }: Outcome): Filt
   };
 }
 
-function unexplained({ to, destination }: Path, { error }: Outcome, out: string): Cause {
+function unexplained({ to, destination, peer }: Path, { error }: Outcome, out: string): Cause {
+  if (peer !== undefined)
+    return {
+      text: `the packet was routed to ${peer.node} (${peer.address}), and no reply came`,
+      remedy: `on ${peer.node}, check the route back with cocoon-net status, and the firewall with cocoon-net doctor`,
+    };
   if (to !== "target")
     return {
       text: "no rule or route of the node explains it",

@@ -82,11 +82,11 @@ export async function checkTraffic(
   };
   const rows = [...LOCAL_PATHS, ...(target === undefined ? [] : TARGET_PATHS)].map(resolve);
   const paths = rows.filter((row) => "source" in row);
-  const abroad = (others?.gateways ?? []).flatMap(({ node, ip }) =>
+  const abroad = (others?.gateways ?? []).flatMap((peer) =>
     (["pod", "vm"] as const).flatMap((from) => {
       const source = probes[from];
       return "ip" in source
-        ? [{ from, to: "gateway", source, destination: { ip }, node } as const]
+        ? [{ from, to: "gateway", source, destination: { ip: peer.ip }, peer } as const]
         : [];
     }),
   );
@@ -94,10 +94,7 @@ export async function checkTraffic(
   const tested = await testPaths([...paths, ...abroad], settings);
   return [
     ...rows.flatMap((row) => ("source" in row ? (tested[paths.indexOf(row)] ?? []) : row)),
-    ...tested.slice(paths.length).map((finding, index) => ({
-      ...finding,
-      check: `${finding.from} to ${abroad[index]?.node}`,
-    })),
+    ...tested.slice(paths.length),
     ...(others?.skipped ?? []),
   ];
 }

@@ -1,15 +1,17 @@
 // doctor --traffic --cluster: the other nodes' gateways, which the probes ping.
 
-import { type Ip, parseIp } from "#core/address/address.ts";
+import { parseIp } from "#core/address/address.ts";
+import { containsIp, formatPrefix } from "#core/address/prefix.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { readNodes } from "#cluster/read-nodes.ts";
+import type { PeerGateway } from "./paths.ts";
 import { type PathFinding, pathFinding } from "./test-paths.ts";
 
 /** Each is pinged by two probes, all at once. */
 const MAX_NODES = 32;
 
 export interface OtherNodes {
-  readonly gateways: readonly { readonly node: string; readonly ip: Ip }[];
+  readonly gateways: readonly PeerGateway[];
   /** What is not tested, and why. */
   readonly skipped: readonly PathFinding[];
 }
@@ -18,9 +20,12 @@ export async function otherNodes(central: CentralStore, own: string): Promise<Ot
   const { nodes } = await readNodes(central);
   const others = nodes.filter(({ node, blocks }) => node !== own && blocks.length > 0);
   // A cloud does not always route a node's gateway. Only nodes on platform local record an address.
-  const testable = others.flatMap(({ node, address, record }) => {
+  const testable = others.flatMap(({ node, address, record, blocks }) => {
     const ip = parseIp(record?.gateway ?? "");
-    return ip === undefined || address === undefined ? [] : [{ node, ip }];
+    const block = ip && blocks.find((one) => containsIp(one, ip));
+    return ip === undefined || address === undefined || block === undefined
+      ? []
+      : [{ node, ip, address, block: formatPrefix(block) }];
   });
   const gateways = testable
     .map((gateway) => ({ gateway, rank: testable.length > MAX_NODES ? Math.random() : 0 }))
@@ -37,5 +42,5 @@ export async function otherNodes(central: CentralStore, own: string): Promise<Ot
       : `${left} of ${others.length} nodes are not tested: a run takes ${MAX_NODES} at random, and only those on platform local with a recorded address`,
     "to test a VM of another node, pass --to HOST:PORT",
   );
-  return { gateways, skipped: [{ ...finding, check: "other nodes" }] };
+  return { gateways, skipped: [{ ...finding, check: "other nodes", node: "other nodes" }] };
 }
