@@ -82,6 +82,6 @@ export const staleCall = (owner: ContainerOwner) =>
   );
 
 export const withheld = (ip: Ip): BrokerError =>
-  new BrokerError("address-unavailable", `${ip} is in a block that another node holds too`, {
-    hint: "cocoon-net status names the other node",
+  new BrokerError("address-unavailable", `${ip} may belong to another node`, {
+    hint: "cocoon-net status names a node that holds the same block; otherwise let this node reach the store",
   });

@@ -93,7 +93,7 @@ export function obstacleTo(
   if (offer !== undefined && offer.mac !== mac) return "the address is offered to another VM";
   const lease = ledger.lease(ip);
   if (lease?.state !== "leased" && ledger.isWithheld(ip))
-    return "another node holds the same block";
+    return "the address may belong to another node";
   if (!isReservedForIt && lease?.state !== "leased" && ledger.reservations.at(ip) !== undefined)
     return "the address is reserved for another VM";
   if (lease === undefined) return undefined;

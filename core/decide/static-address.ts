@@ -169,7 +169,7 @@ function obstacleToFloating(
     return undefined;
   if (wasFound && members.some((name) => macsOfVm(ledger, name).some((mac) => mac === lease.mac)))
     return undefined;
-  if (ledger.isWithheld(ip)) return "in a block that another node holds too";
+  if (ledger.isWithheld(ip)) return "possibly another node's";
   return (isOfPool(pool, ip) ? undefined : outsidePool(ip)) ?? occupantOf(ledger, ip);
 }
 

@@ -47,7 +47,7 @@ export class Ledger {
   readonly reservations: Omit<Reservations, "add" | "remove"> = this.#notes.reservations;
   readonly vms: Omit<VmRecords, "add" | "remove"> = this.#notes.vms;
   readonly names: Pick<LeaseIndex, "ofName" | "ofHostname" | "named"> = this.#leases;
-  /** Blocks of the node's pool that another node holds too. Their leases stay, and no new ones are made. Not stored here. */
+  /** Parts of the node's pool that may belong to another node. Their leases stay, and no new ones are made. Not stored here. */
   withheld: readonly Prefix[] = [];
   #sequence = 0;
 
