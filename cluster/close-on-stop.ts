@@ -4,7 +4,7 @@ import { type Millis, SECOND } from "#core/time.ts";
 import type { Store } from "./store.ts";
 
 /** A working store ends the last calls and the session well within this time. Otherwise the session expires. */
-const STOP_LIMIT: Millis = 2 * SECOND;
+const STOP_LIMIT: Millis = 3 * SECOND;
 
 /** Closes the store soon after the signal aborts, which fails the calls that still wait. Dispose the result before the store. */
 export function closeOnStop(store: Store, signal: AbortSignal): Disposable {

@@ -98,7 +98,7 @@ export function createFollower(options: FollowOptions): Follower {
     name: "follow",
     async look() {
       for (const [mac, ip] of departed)
-        if (!isOwn(ip) && !options.hasAddress(mac) && !failedWithin(ip, RETRY))
+        if (!fetching.has(ip) && !isOwn(ip) && !options.hasAddress(mac) && !failedWithin(ip, RETRY))
           void fetchFor(ip, { follows: mac });
       return departed.size === 0 ? undefined : RETRY;
     },

@@ -95,7 +95,7 @@ export function createMembership(options: MembershipOptions): Membership {
       while (!signal.aborted && reconciler.final === undefined) {
         const begun = performance.now();
         const error = await connect(signal).then(() => undefined, toBrokerError);
-        if (error === undefined || reconciler.final !== undefined) continue;
+        if (error === undefined || signal.aborted || reconciler.final !== undefined) continue;
         trouble(error);
         // The store was emptied, and answers. The next connection waits for the cluster.
         if (error.code === "no-pool") continue;

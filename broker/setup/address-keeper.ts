@@ -61,6 +61,8 @@ export function createAddressKeeper(options: AddressKeeperOptions): AddressKeepe
   let kept: ReadonlySet<Ip> = new Set();
   let draining: ReadonlySet<Ip> = new Set();
   let isSetUp = true;
+  /** While the node is being set up: the last read of a file that has changed meanwhile. */
+  let meanwhile: { reading: Promise<void> } | undefined;
 
   const held = function* (): Iterable<Ip> {
     for (const { ip, state, pool: name } of options.leases())
@@ -101,15 +103,38 @@ export function createAddressKeeper(options: AddressKeeperOptions): AddressKeepe
     log.warn(text);
   }
 
+  /** A set-up runs iptables. An address that leaves meanwhile does not wait for it. */
+  function narrowMeanwhile(): void {
+    const current = meanwhile;
+    if (current === undefined) return;
+    current.reading = current.reading
+      .then(async () => {
+        const found = await readServedPool(path);
+        if (meanwhile !== current) return;
+        file = found;
+        narrow();
+      })
+      // The next look reads the file again.
+      .catch(() => undefined);
+  }
+
   /** An address is given only where its gateway stands, and a gateway goes after its last address. */
   async function takeUp(found: PoolFile): Promise<void> {
     const isSettled = isSetUp && kept.size === 0 && !isDraining(found);
-    if (isSettled && listOf(found) === listOf(served.recorded)) return;
+    if (isSettled && [served.recorded, file].every((one) => listOf(one) === listOf(found))) return;
     file = found;
     isSetUp = !served.takeAddresses(narrow(), file) && isSetUp;
-    if (!isSetUp) await options.setUp();
+    if (!isSetUp) {
+      meanwhile = { reading: Promise.resolve() };
+      await options.setUp().finally(() => (meanwhile = undefined));
+    }
     isSetUp = true;
+    // Only what is set up is added, and only if the newest file still has it.
+    const newest = file;
+    file = found;
     pool.sets = allocatable({ ...served.recorded, ...narrow() }).sets;
+    file = newest;
+    if (newest !== found) narrow();
   }
 
   if (isDraining(file)) narrow();
@@ -118,7 +143,9 @@ export function createAddressKeeper(options: AddressKeeperOptions): AddressKeepe
     ...whileItLasts(options.trouble, "addresses"),
     async look() {
       const changed = (_event: string, name: string | null) => {
-        if (name === null || path.endsWith(`/${name}`)) keeper.touch();
+        if (name !== null && !path.endsWith(`/${name}`)) return;
+        narrowMeanwhile();
+        keeper.touch();
       };
       const followed = options.follow(new Set([stateDir]), changed);
       // What cannot be read, or is half made, changes nothing; status tells of it.

@@ -28,6 +28,7 @@ async function keep(folder: string, blocks: readonly object[], setUp: () => Prom
   const ledger = new Ledger();
   const health = new Health();
   const troubles: string[] = [];
+  let notify: ((event: string, name: string) => void) | undefined;
   const keeper = createAddressKeeper({
     config: { poolFile: path, stateDir: folder },
     served: {
@@ -43,7 +44,10 @@ async function keep(folder: string, blocks: readonly object[], setUp: () => Prom
     pool,
     leases: () => ledger.leases(),
     setUp,
-    follow: () => true,
+    follow(_folders, changed) {
+      notify = changed;
+      return true;
+    },
     health,
     log: { warn: () => undefined },
     trouble: (_about, error) => void (error && troubles.push(error.message)),
@@ -54,6 +58,11 @@ async function keep(folder: string, blocks: readonly object[], setUp: () => Prom
     troubles,
     keeper,
     ledger,
+    /** The file says so, and the kernel has reported it. */
+    async write(now: readonly object[]) {
+      await writeFile(path, textOf(now));
+      notify?.("rename", "pool.json");
+    },
     /** The file says so, and the keeper has looked. */
     async change(now: readonly object[]) {
       await writeFile(path, textOf(now));
@@ -89,4 +98,18 @@ test("a gone address is given to nobody from the moment that its holder leaves i
   node.ledger.apply([cooling]);
   node.keeper.note([cooling]);
   expect([node.gives(HELD), node.warnings()]).toEqual([false, ""]);
+});
+
+test("an address leaves while the node is being set up for another change, and can come back", async () => {
+  await using folder = await temporaryFolder();
+  const [second, third] = [8, 6].map((n) => ({ subnet: `10.${n}.0.0/28`, gateway: `10.${n}.0.1` }));
+  const gives = () => [NEW, ip("10.8.0.2"), ip("10.6.0.2")].map(node.gives);
+  const node = await keep(folder.path, [block], async () => {
+    await node.write([second!, third!]);
+    await expect.poll(gives).toEqual([false, false, false]);
+  });
+  await node.change([block, second!]);
+  expect([gives(), node.troubles]).toEqual([[false, true, false], []]);
+  await node.change([block, second!]);
+  expect(gives()).toEqual([true, true, false]);
 });
