@@ -2,7 +2,6 @@
 
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { candidatesFor } from "#cli/completion/candidates.ts";
 import { processContext } from "#cli/context.ts";
@@ -11,10 +10,9 @@ import { buildProgram } from "#cli/program.ts";
 import { fakeBroker, guest, lease } from "#test/api/fake-handlers.ts";
 import { attempt, run } from "#test/kit/process.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
-import { runCommand } from "./run-command.ts";
+import { MAIN, runCommand } from "./run-command.ts";
 
 const shells = ["bash", "zsh", "fish"] as const;
-const main = fileURLToPath(new URL("../../cli/main.ts", import.meta.url));
 const undo = new AsyncDisposableStack();
 let folder: string;
 let env: Record<string, string>;
@@ -31,7 +29,7 @@ beforeAll(async () => {
   }
   // Answers the shells as the real command does; run by itself it shows what it was given.
   const command = `#!/bin/sh
-if [ "$1" = __complete ]; then COCOON_NET_SOCKET=${socket} exec ${process.execPath} ${main} "$@"; fi
+if [ "$1" = __complete ]; then COCOON_NET_SOCKET=${socket} exec ${process.execPath} ${MAIN} "$@"; fi
 printf 'ran<%s>\\n' "$*"
 `;
   await writeFile(join(folder, "cocoon-net"), command, { mode: 0o755 });

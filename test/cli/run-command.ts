@@ -3,7 +3,9 @@
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 
-const main = fileURLToPath(new URL("../../cli/main.ts", import.meta.url));
+/** The build starts four times faster than the sources. `make test` has just made it; elsewhere it may be stale. */
+const entry = process.env["TEST_BUILT"] === "1" ? "dist/cocoon-net.mjs" : "cli/main.ts";
+export const MAIN = fileURLToPath(new URL(`../../${entry}`, import.meta.url));
 const LIMIT_MS = 90_000;
 
 export interface CommandResult {
@@ -15,7 +17,7 @@ export interface CommandResult {
 /** What makes a start faster, and changes nothing else. */
 const { PATH = "", NODE_COMPILE_CACHE = "" } = process.env;
 
-/** Runs cli/main.ts with this Node, in an environment without settings of ours. */
+/** Runs the command with this Node, in an environment without settings of ours. */
 export function runCommand(
   args: readonly string[],
   environment: Readonly<Record<string, string>> = {},
@@ -24,7 +26,7 @@ export function runCommand(
     const env = { PATH, NODE_COMPILE_CACHE, COLUMNS: "100", ...environment };
     const child = execFile(
       process.execPath,
-      [main, ...args],
+      [MAIN, ...args],
       { env, timeout: LIMIT_MS },
       (_error, out, err) => resolve({ code: child.exitCode ?? -1, out, err }),
     );

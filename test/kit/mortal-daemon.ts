@@ -1,5 +1,6 @@
 // The real broker, composed as it ships, that kills itself on either side of one effect when it is told to.
 
+import { flushCompileCache } from "node:module";
 import { kill, pid } from "node:process";
 import { systemClock } from "#service/system-clock.ts";
 import type { Cause, Effects } from "#broker/leasing/effect-handlers.ts";
@@ -62,6 +63,8 @@ function dieAt(side: CrashPoint["side"], kind: EffectKind, cause: Cause): void {
   if (point === undefined) return;
   if (!cause.some((verb) => nameOf({ side, kind, verb }) === point)) return;
   sayLastWords(folder, point);
+  // Node writes its compile cache only at a normal exit.
+  flushCompileCache();
   kill(pid, "SIGKILL");
 }
 

@@ -4,11 +4,9 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { BRIDGE_ALIAS } from "#broker/node/desired.ts";
-
-const main = fileURLToPath(new URL("../../cli/main.ts", import.meta.url));
+import { COCOON_NET } from "#test/kit/broker-process.ts";
 
 function namespace() {
   const root = mkdtempSync(join(tmpdir(), "cocoon-net-teardown-"));
@@ -21,7 +19,7 @@ function namespace() {
     root,
     inside,
     command: (verb: string, ...more: readonly string[]) =>
-      inside(process.execPath, main, verb, ...settings, ...more),
+      inside(COCOON_NET, verb, ...settings, ...more),
     [Symbol.dispose]() {
       execFileSync("ip", ["netns", "delete", name]);
       rmSync(root, { recursive: true, force: true });

@@ -1,6 +1,7 @@
 // The fake cloud as a process of its own, for network namespaces; prints one JSON line when it serves, ends with SIGTERM.
 
 import { readFile } from "node:fs/promises";
+import { flushCompileCache } from "node:module";
 import { parseArgs } from "node:util";
 import type { Place } from "#test/clouds/shared/http-server.ts";
 import { FakeGce } from "./fake-gce.ts";
@@ -46,5 +47,7 @@ const metadata = await Promise.all(
 );
 if (values.control !== undefined) await gce.startControl(values.control);
 const urls = (servers: readonly { readonly url: string }[]) => servers.map(({ url }) => url);
+// Tests kill this process, and Node writes its compile cache only at a normal exit.
+flushCompileCache();
 console.log(JSON.stringify({ listen: urls(all), api: urls(api), metadata: urls(metadata) }));
 await ended.promise;

@@ -1,6 +1,7 @@
 // Runs the fake of Volcengine as its own process: inside a network namespace, driven by its control socket.
 
 import { readFileSync } from "node:fs";
+import { flushCompileCache } from "node:module";
 import { parseArgs } from "node:util";
 import { FakeVolcengine } from "./fake.ts";
 import { type ScenarioInput, parseScenario } from "./scenario.ts";
@@ -36,6 +37,8 @@ for (const entry of values.metadata) {
   metadata[instance] = open.use(await fake.listenMetadata(instance, ...placeOf(place))).url;
 }
 open.use(await fake.control(values.control));
+// Tests kill this process, and Node writes its compile cache only at a normal exit.
+flushCompileCache();
 // One line once all is open: whoever started this waits for it.
 process.stdout.write(`${JSON.stringify({ api: api.url, metadata, control: values.control })}\n`);
 
