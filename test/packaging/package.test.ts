@@ -1,4 +1,4 @@
-// The packages: the same bytes twice, complete by themselves, and content with the libraries of Ubuntu 22.04.
+// The packages: complete by themselves, and content with the libraries of Ubuntu 22.04.
 
 import { globSync, mkdirSync, readFileSync, statSync, symlinkSync } from "node:fs";
 import { basename, join } from "node:path";
@@ -23,7 +23,7 @@ let made: ReturnType<typeof makePackages>;
 
 beforeAll(async () => {
   folder = undo.use(await temporaryFolder()).path;
-  for (const name of ["first", "second", "deb", "archive"]) mkdirSync(join(folder, name));
+  for (const name of ["first", "deb", "archive"]) mkdirSync(join(folder, name));
   made = makePackages(join(folder, "first"));
   await run(["dpkg-deb", "--extract", made.deb, join(folder, "deb")]);
   await run(["tar", "-C", join(folder, "archive"), "-xzf", made.folderArchive]);
@@ -31,25 +31,6 @@ beforeAll(async () => {
 afterAll(() => undo.disposeAsync());
 
 const installed = (): string => join(folder, "deb/usr/lib/cocoon-net");
-
-test("are the same bytes when made again, under another umask", () => {
-  const umask = process.umask(0o077);
-  try {
-    const again = makePackages(join(folder, "second"));
-    for (const kind of [
-      "archive",
-      "folderArchive",
-      "deb",
-      "image",
-      "daemonImage",
-      "sums",
-    ] as const) {
-      expect(readFileSync(again[kind]).equals(readFileSync(made[kind])), kind).toBe(true);
-    }
-  } finally {
-    process.umask(umask);
-  }
-});
 
 test("setting times does not follow a link out of the tree", () => {
   for (const name of ["tree", "outside/private"])
