@@ -178,7 +178,7 @@ warning: /cocoon-net/cidrs/nowhere is invalid and was skipped: its key is not a 
       "10.1.100.7 returns to home",
     );
     expect(await valueOf("cidrs/0a016407-32")).toBe('{"node":"home","epoch":1}');
-    expect((await run("nodes")).err).toBe(
+    expect((await run("nodes")).err.replace(/\d+ s ago/, "now")).toBe(
       `10.1.100.7 is on its way to home, begun now; to finish it: ${next}\n`,
     );
   });
