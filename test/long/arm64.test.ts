@@ -30,13 +30,13 @@ beforeAll(async () => {
 });
 afterAll(() => undo.disposeAsync());
 
-test("the package and its four native files are for arm64", async () => {
+test("the package and its native files (Node, koffi and the plugin) are for arm64", async () => {
   expect(await run(["dpkg-deb", "--field", deb, "Architecture"])).toBe("arm64\n");
   const headers = await run(["readelf", "-h", ...foldersElves(at("")).map(([file]) => at(file))]);
-  expect(headers.match(/(?<=Machine: +)\w+/g)).toEqual(Array(4).fill("AArch64"));
+  expect(headers.match(/(?<=Machine: +)\w+/g)).toEqual(Array(3).fill("AArch64"));
 });
 
-test("the command runs, loads its add-ons and adopts a pool", async () => {
+test("the command runs, loads its add-on and adopts a pool", async () => {
   await using net = await namespaces("node");
   expect(await run(command("--version"))).toContain(packageVersion());
   await run([...EMULATOR, at("bin/node"), "-e", 'require("koffi")'], {
