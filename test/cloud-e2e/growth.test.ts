@@ -5,6 +5,7 @@ import { readPoolFile } from "#state/pool-file.ts";
 import { startEtcd } from "#test/kit/etcd-server.ts";
 import { callPlugin } from "#test/kit/plugin-call.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
+import { endRecovery } from "#test/kit/central-server.ts";
 import { poolPath, readPool } from "./answers.ts";
 import { openGkeWorld } from "./gke-world.ts";
 import { linkOf, plugGuest, reach } from "./serving.ts";
@@ -30,6 +31,7 @@ async function inCluster(world: World, undo: AsyncDisposableStack): Promise<stri
   const store = `etcd://${etcd.members[0].address}`;
   const shape = ["--parent", RANGE, "--prefix-length", "28"];
   await node.cocoonNet("cluster", "init", "--store", store, ...shape);
+  await endRecovery(world.vpc, { url: store });
   await node.cocoonNet("init", "--platform", "gke", "--store", store, "--pool-size", "auto");
   return store;
 }

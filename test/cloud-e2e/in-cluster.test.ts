@@ -6,6 +6,7 @@ import { readBlocks } from "#cluster/registration.ts";
 import { formatPrefix } from "#core/address/prefix.ts";
 import { CONFIG } from "#test/kit/central-store.ts";
 import { smallCluster } from "#test/kit/small-cluster.ts";
+import { oneOf } from "#test/kit/sweep.ts";
 import { poolPath, readPool } from "./answers.ts";
 import { openGkeWorld } from "./gke-world.ts";
 import { killAt } from "./kill.ts";
@@ -33,20 +34,22 @@ async function makeCluster({ node, subnet }: World) {
   };
 }
 
-test.each([
-  [
-    "gke",
-    openGkeWorld,
-    { read: "instances.get", create: "subnetworks.patch" },
-    "instances.updateNetworkInterface",
-  ],
-  [
-    "volcengine",
-    openVolcengine,
-    { read: "DescribeInstances", create: "CreateSubnet" },
-    "AttachNetworkInterface",
-  ],
-] as const)(
+test.each(
+  oneOf([
+    [
+      "gke",
+      openGkeWorld,
+      { read: "instances.get", create: "subnetworks.patch" },
+      "instances.updateNetworkInterface",
+    ],
+    [
+      "volcengine",
+      openVolcengine,
+      { read: "DescribeInstances", create: "CreateSubnet" },
+      "AttachNetworkInterface",
+    ],
+  ] as const),
+)(
   "on %s a node gets the free block, keeps it once something is made, and gives it back else",
   async (platform, open, { read, create }, action) => {
     await using world = await open();

@@ -4,7 +4,7 @@ import { makeGkeSite, PARENT } from "#test/demo/gke-site.ts";
 import { ROUTER } from "#test/demo/site.ts";
 import { dhcpClient } from "#test/demo/tenant.ts";
 import { startBroker } from "#test/kit/broker-process.ts";
-import { centralServers } from "#test/kit/central-server.ts";
+import { centralServers, endRecovery } from "#test/kit/central-server.ts";
 import { namespaces } from "#test/kit/namespaces.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
@@ -27,8 +27,10 @@ test("it keeps its address and the time that was left, and those on both nodes r
   const store = undo.use(await centralServers["etcd"]!({ namespace: net.site, ip: ROUTER }));
   const join = async (index: number, namespace: typeof net.one): Promise<CloudNode> => {
     const node = await site.join(index, namespace, store.url);
-    if (index === 1)
+    if (index === 1) {
       await node.cocoonNet("cluster", "init", "--platform", "gke", "--parent", PARENT);
+      await endRecovery(net.site, store);
+    }
     await node.cocoonNet("init", "--platform", "gke", "--movable", "--pool-size", "3");
     undo.use(await startBroker({ ...node, flags: index === 1 ? ["--follow"] : [] }));
     return node;

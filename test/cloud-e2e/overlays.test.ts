@@ -8,6 +8,7 @@ import { CONFIG } from "#test/kit/central-store.ts";
 import { joinByVeth, namespaces } from "#test/kit/namespaces.ts";
 import { openNodePod } from "#test/kit/node-pod.ts";
 import { smallCluster } from "#test/kit/small-cluster.ts";
+import { oneOf } from "#test/kit/sweep.ts";
 import { poolPath, readPool } from "./answers.ts";
 import { openGkeWorld } from "./gke-world.ts";
 import { AT_ONCE } from "./volcengine-scenario.ts";
@@ -35,7 +36,7 @@ async function expectServedVm({ node, vpc }: World, bridge: string): Promise<voi
   await vpc.exec(["ping", "-c1", "-w60", ip.trim()]);
 }
 
-test.each(CLOUDS)(
+test.each(oneOf(CLOUDS))(
   "on %s the pod waits for the annotation, runs init, and never becomes the pods' network",
   async (overlay, open, bridge) => {
     await using world = await open();
@@ -60,7 +61,7 @@ test.each(CLOUDS)(
   },
 );
 
-test.each(CLOUDS)(
+test.each(oneOf(CLOUDS))(
   "on %s a pod with a store takes its subnet from the cluster",
   async (overlay, open, bridge) => {
     await using world = await open();

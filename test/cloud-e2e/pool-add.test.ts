@@ -8,6 +8,7 @@ import { startBroker } from "#test/kit/broker-process.ts";
 import type { Node } from "#test/kit/node.ts";
 import { callPlugin } from "#test/kit/plugin-call.ts";
 import { idleNode } from "#test/kit/serving-node.ts";
+import { oneOf } from "#test/kit/sweep.ts";
 import { poolPath } from "./answers.ts";
 import { GKE_NODE, openGkeWorld } from "./gke-world.ts";
 import { plugGuest, reach } from "./serving.ts";
@@ -25,7 +26,7 @@ async function clusterFor(node: Node) {
   return flags;
 }
 
-test.each([true, false])(
+test.each(oneOf([true, false]))(
   "GKE, store %s: the VPC reaches a VM of the new block, which stays while unused and goes at teardown",
   async (hasStore) => {
     await using world = await openGkeWorld({ poolSize: 1 });

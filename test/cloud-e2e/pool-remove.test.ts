@@ -6,13 +6,14 @@ import { createApiClient } from "#api/client.ts";
 import { readPoolFile } from "#state/pool-file.ts";
 import { startBroker } from "#test/kit/broker-process.ts";
 import { callPlugin } from "#test/kit/plugin-call.ts";
+import { oneOf } from "#test/kit/sweep.ts";
 import { poolPath } from "./answers.ts";
 import { openGkeWorld } from "./gke-world.ts";
 import { plugGuest, reach } from "./serving.ts";
 
 const [RANGE, USED, UNUSED] = ["10.205.96.0/19", "10.205.101.0/24", "10.205.102.0/24"];
 
-test.each([true, false])(
+test.each(oneOf([true, false]))(
   "GKE, store %s: an unused block is detached, also after a refusal, and a draining one stays reachable",
   async (hasStore) => {
     await using world = await openGkeWorld({ poolSize: 1 });

@@ -9,13 +9,14 @@ import { openVms } from "#test/kit/guest-wire.ts";
 import { type LocalNode, asCocoonVm, localCluster } from "#test/kit/local-cluster.ts";
 import { namespaces } from "#test/kit/namespaces.ts";
 import { runVm } from "#test/kit/running-vm.ts";
+import { oneOf } from "#test/kit/sweep.ts";
 import { addPod, addressOf, callNetwork } from "./runtime.ts";
 
 const KINDS = Object.keys(centralServers);
 const VM_ID = "ABCDEFGHIJKLMNOPQRSTUVWXYZ";
 const status = async (node: LocalNode) => (await node.tryCocoonNet("status")).stdout;
 
-test.each(KINDS)("%s: --follow fetches the address of a VM that has left", async (kind) => {
+test.each(oneOf(KINDS))("%s: --follow fetches the address of a VM that has left", async (kind) => {
   await using undo = new AsyncDisposableStack();
   const { nodes, store } = undo.use(await localCluster(kind, [["--follow"], ["--follow"], []]));
   const [one, two, three] = [nodes[0]!, nodes[1]!, nodes[2]!];
@@ -57,58 +58,61 @@ test.each(KINDS)("%s: --follow fetches the address of a VM that has left", async
   store.signal("SIGCONT");
 });
 
-test.each(KINDS)("%s: a reservation of the cluster goes where its VM wakes", async (kind) => {
-  await using undo = new AsyncDisposableStack();
-  const { nodes, store } = undo.use(await localCluster(kind, [[], []]));
-  const [one, two] = [nodes[0]!, nodes[1]!];
-  const [first, second] = [undo.use(openVms(one)), undo.use(openVms(two))];
-  const reserve = async (node: LocalNode, ...words: string[]) =>
-    (await node.cocoonNet("reserve", ...words)).trim();
-  const listed = (node: LocalNode) => expect.poll(() => reserve(node, "--list"));
-  const ip = await reserve(one, "--vm", "db", "--cluster");
-  expect(await reserve(two, "--vm", "db", "--cluster")).toBe(ip);
-  await listed(two).toMatch(/VM db.* elsewhere/);
-  await expect(reserve(two, "--remove", "--vm", "db")).rejects.toThrow("is on node-1");
-  await one.cocoonNet("vm", "set", "db", "--mac", mac(1));
-  expect(await first.boot(mac(1))).toBe(ip);
+test.each(oneOf(KINDS))(
+  "%s: a reservation of the cluster goes where its VM wakes",
+  async (kind) => {
+    await using undo = new AsyncDisposableStack();
+    const { nodes, store } = undo.use(await localCluster(kind, [[], []]));
+    const [one, two] = [nodes[0]!, nodes[1]!];
+    const [first, second] = [undo.use(openVms(one)), undo.use(openVms(two))];
+    const reserve = async (node: LocalNode, ...words: string[]) =>
+      (await node.cocoonNet("reserve", ...words)).trim();
+    const listed = (node: LocalNode) => expect.poll(() => reserve(node, "--list"));
+    const ip = await reserve(one, "--vm", "db", "--cluster");
+    expect(await reserve(two, "--vm", "db", "--cluster")).toBe(ip);
+    await listed(two).toMatch(/VM db.* elsewhere/);
+    await expect(reserve(two, "--remove", "--vm", "db")).rejects.toThrow("is on node-1");
+    await one.cocoonNet("vm", "set", "db", "--mac", mac(1));
+    expect(await first.boot(mac(1))).toBe(ip);
 
-  // It hibernates without a release, and Cocoon wakes it with a new ID and MAC.
-  first.unplug(mac(1));
-  await two.broker.stop();
-  const cocoon = undo.use(await startCocoonDaemon(join(two.folder, "cocoond.sock")));
-  cocoon.add(VM_ID, "db");
-  await two.broker.start();
-  await listed(two).toMatch(/elsewhere/);
-  await expect
-    .poll(
-      async () =>
-        JSON.parse((await two.tryCocoonNet("status", "-o", "json")).stdout).cluster.member,
-    )
-    .toBe(true);
-  second.plug(mac(2), `bt${VM_ID.slice(0, 8)}-0`);
-  expect(await second.boot(mac(2))).toBe(ip);
-  await listed(two).toMatch(/VM db.* leased/);
-  await listed(one).toMatch(/VM db.* elsewhere/);
+    // It hibernates without a release, and Cocoon wakes it with a new ID and MAC.
+    first.unplug(mac(1));
+    await two.broker.stop();
+    const cocoon = undo.use(await startCocoonDaemon(join(two.folder, "cocoond.sock")));
+    cocoon.add(VM_ID, "db");
+    await two.broker.start();
+    await listed(two).toMatch(/elsewhere/);
+    await expect
+      .poll(
+        async () =>
+          JSON.parse((await two.tryCocoonNet("status", "-o", "json")).stdout).cluster.member,
+      )
+      .toBe(true);
+    second.plug(mac(2), `bt${VM_ID.slice(0, 8)}-0`);
+    expect(await second.boot(mac(2))).toBe(ip);
+    await listed(two).toMatch(/VM db.* leased/);
+    await listed(one).toMatch(/VM db.* elsewhere/);
 
-  // A second VM of that name gets an ordinary address while the first runs.
-  await one.cocoonNet("vm", "set", "db", "--mac", mac(3));
-  expect(await first.boot(mac(3))).not.toBe(ip);
-  expect(await status(one)).toContain("its VM is still there");
+    // A second VM of that name gets an ordinary address while the first runs.
+    await one.cocoonNet("vm", "set", "db", "--mac", mac(3));
+    expect(await first.boot(mac(3))).not.toBe(ip);
+    expect(await status(one)).toContain("its VM is still there");
 
-  // So does a VM whose address cannot be fetched.
-  const spare = await reserve(two, "--vm", "web", "--cluster");
-  await one.cocoonNet("vm", "set", "web", "--mac", mac(4));
-  await listed(one).toMatch(/VM web.* elsewhere/);
-  await store.kill();
-  expect(await first.boot(mac(4))).not.toBe(spare);
-  expect(await status(one)).toContain(`VM web did not get its address ${spare}`);
-  await store.start();
+    // So does a VM whose address cannot be fetched.
+    const spare = await reserve(two, "--vm", "web", "--cluster");
+    await one.cocoonNet("vm", "set", "web", "--mac", mac(4));
+    await listed(one).toMatch(/VM web.* elsewhere/);
+    await store.kill();
+    expect(await first.boot(mac(4))).not.toBe(spare);
+    expect(await status(one)).toContain(`VM web did not get its address ${spare}`);
+    await store.start();
 
-  // It gets its own at a later start.
-  await expect
-    .poll(async () => (await first.ask({ type: "discover", mac: mac(4) })).ip)
-    .toBe(spare);
-  await listed(two).toMatch(/VM web.* elsewhere/);
-  await reserve(one, "--remove", "--vm", "web");
-  await listed(two).not.toContain("web");
-});
+    // It gets its own at a later start.
+    await expect
+      .poll(async () => (await first.ask({ type: "discover", mac: mac(4) })).ip)
+      .toBe(spare);
+    await listed(two).toMatch(/VM web.* elsewhere/);
+    await reserve(one, "--remove", "--vm", "web");
+    await listed(two).not.toContain("web");
+  },
+);

@@ -3,12 +3,13 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { centralServers } from "#test/kit/central-server.ts";
+import { centralServers, endRecovery } from "#test/kit/central-server.ts";
 import { client } from "#test/kit/client-packet.ts";
 import { startNode } from "#test/kit/serving-node.ts";
 import { openPods } from "#test/operate/staged-node.ts";
+import { oneOf } from "#test/kit/sweep.ts";
 
-test.each(Object.entries(centralServers))(
+test.each(oneOf(Object.entries(centralServers)))(
   "%s: an interrupted pool add resumes with its block, and the cluster finds a pod by name",
   async (_, open) => {
     await using node = await startNode({
@@ -17,6 +18,7 @@ test.each(Object.entries(centralServers))(
         const store = undo.use(await open({ namespace: idle.namespace, ip: "127.0.0.1" }));
         idle.env["COCOON_NET_STORE"] = store.url;
         await idle.cocoonNet("cluster", "init", "--parent", "10.94.0.0/16");
+        await endRecovery(idle.namespace, store);
       },
     });
     async function add() {

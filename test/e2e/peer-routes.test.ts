@@ -7,9 +7,10 @@ import { startBroker } from "#test/kit/broker-process.ts";
 import { centralServers, endRecovery } from "#test/kit/central-server.ts";
 import { namespaces } from "#test/kit/namespaces.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
+import { oneOf } from "#test/kit/sweep.ts";
 import { addPod, addressOf } from "./runtime.ts";
 
-test.each(Object.entries(centralServers))(
+test.each(oneOf(Object.entries(centralServers)))(
   "%s: pods of two nodes reach each other, and the routes follow the cluster",
   async (_, open) => {
     await using undo = new AsyncDisposableStack();

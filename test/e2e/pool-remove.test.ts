@@ -3,10 +3,11 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { centralServers } from "#test/kit/central-server.ts";
+import { centralServers, endRecovery } from "#test/kit/central-server.ts";
 import { client } from "#test/kit/client-packet.ts";
 import { startNode } from "#test/kit/serving-node.ts";
 import { openPods } from "#test/operate/staged-node.ts";
+import { oneOf } from "#test/kit/sweep.ts";
 
 type Node = Awaited<ReturnType<typeof startNode>>;
 const blocksOf = async (node: Node) =>
@@ -51,7 +52,7 @@ test("a draining block keeps its leases over a restart, allocates nothing, and g
   expect(await node.cocoonNet("status")).not.toContain("draining");
 });
 
-test.each(Object.entries(centralServers))(
+test.each(oneOf(Object.entries(centralServers)))(
   "%s: a removed block is free in the store, and a draining one is not",
   async (_, open) => {
     await using node = await startNode({
@@ -60,6 +61,7 @@ test.each(Object.entries(centralServers))(
         const store = undo.use(await open({ namespace: idle.namespace, ip: "127.0.0.1" }));
         idle.env["COCOON_NET_STORE"] = store.url;
         await idle.cocoonNet("cluster", "init", "--parent", "10.94.0.0/16");
+        await endRecovery(idle.namespace, store);
       },
     });
     const taken = async () =>

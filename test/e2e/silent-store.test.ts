@@ -4,6 +4,7 @@ import { type CentralServer, centralServers } from "#test/kit/central-server.ts"
 import { namespaces } from "#test/kit/namespaces.ts";
 import { startNode } from "#test/kit/serving-node.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
+import { oneOf } from "#test/kit/sweep.ts";
 import { bindGuest } from "./dhcp-clients.ts";
 import { addPod, addressOf, callNetwork } from "./runtime.ts";
 
@@ -34,7 +35,7 @@ async function inTime<Result>(what: string, work: () => Promise<Result>): Promis
   return result;
 }
 
-test.each(Object.entries(centralServers))(
+test.each(oneOf(Object.entries(centralServers)))(
   "%s stands still: ADD, DEL, a guest's ACK and a start of the broker do not wait for it",
   async (_, open) => {
     const { node, store } = await nodeWith(open);

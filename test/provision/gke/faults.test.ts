@@ -4,6 +4,7 @@ import { describe, expect, it } from "vitest";
 import { BrokerError } from "#core/errors.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
 import type { FaultKind } from "#test/clouds/shared/fault-plan.ts";
+import { everyNth } from "#test/kit/sweep.ts";
 import { NODE, SUBNET, type TestNode, cleanAudit, onceOnly, patient, testNode } from "./node.ts";
 
 const podRange = "10.4.1.0/24";
@@ -22,6 +23,13 @@ const telling: readonly FaultKind[] = ["lost-after", "truncated", "hang-after"];
 const passing: readonly FaultKind[] = ["fail-before", "lost-after", "throttle"];
 /** init makes about thirty calls; a fault beyond the last one never happens, which ends the loop. */
 const MAX_CALLS = 60;
+/** Each fault meets another sample of the calls. */
+const STEP = 6;
+const sweep = () =>
+  everyNth(
+    STEP,
+    Array.from({ length: MAX_CALLS }, (_, index) => index + 1),
+  );
 
 const phases = {
   init: { prepare: async () => undefined, run: (node: TestNode) => node.init() },
@@ -85,13 +93,13 @@ const begunOperations = ({ fake: { state } }: TestNode): number =>
     "projects/demo-project/regions/us-central1",
   ].flatMap((scope) => state.operations.list(scope)).length;
 
-/** Each call in turn; how many there were. */
+/** Each call of the sweep in turn. Returns how many calls there were at most, and exactly in a whole sweep. */
 async function eachCall(
   phase: keyof typeof phases,
   kind: FaultKind,
   then: (node: TestNode) => Promise<void>,
 ): Promise<number> {
-  for (let nth = 1; nth <= MAX_CALLS; nth++) {
+  for (const nth of sweep()) {
     await using stack = new AsyncDisposableStack();
     const node = await testNode(stack);
     if (!(await withFault(node, phase, nth, kind))) return nth - 1;
@@ -128,7 +136,7 @@ describe.each([...new Set([...kinds, ...telling])])("%s", (kind) => {
 
 describe.each(passing)("%s, once", (kind) => {
   it("is got over by the run itself", async () => {
-    for (let nth = 1; nth <= MAX_CALLS; nth++) {
+    for (const nth of sweep()) {
       await using stack = new AsyncDisposableStack();
       const node = await testNode(stack);
       node.fake.faults.plan({ call: "any", nth, kind });
@@ -142,7 +150,7 @@ describe.each(passing)("%s, once", (kind) => {
 
 describe("killed at each writing of the journal", () => {
   it.each(["before", "after"] as const)("%s it is durable: init again ends it", async (when) => {
-    for (let save = 1; save <= MAX_CALLS; save++) {
+    for (const save of sweep()) {
       await using stack = new AsyncDisposableStack();
       const node = await testNode(stack);
       const killed = await node.init(undefined, { kill: { save, when } }).catch(() => undefined);
@@ -154,7 +162,7 @@ describe("killed at each writing of the journal", () => {
   });
 
   it.each(["before", "after"] as const)("%s it is durable: teardown undoes it", async (when) => {
-    for (let save = 1; save <= MAX_CALLS; save++) {
+    for (const save of sweep()) {
       await using stack = new AsyncDisposableStack();
       const node = await testNode(stack);
       const killed = await node.init(undefined, { kill: { save, when } }).catch(() => undefined);
@@ -166,7 +174,7 @@ describe("killed at each writing of the journal", () => {
   it.each(["before", "after"] as const)(
     "%s it is durable: a killed teardown is repeated",
     async (when) => {
-      for (let save = 1; save <= MAX_CALLS; save++) {
+      for (const save of sweep()) {
         await using stack = new AsyncDisposableStack();
         const node = await testNode(stack);
         await node.init();

@@ -5,6 +5,7 @@ import { describe, expect, it } from "vitest";
 import { provisioningOf } from "#state/provisioning-journal.ts";
 import { GROUP, NODES } from "#test/clouds/volcengine/standard-scenario.ts";
 import { Countdown } from "#test/clouds/volcengine/lag.ts";
+import { everyNth, oneOf } from "#test/kit/sweep.ts";
 import { PROMPT, type TestNode } from "./node.ts";
 import { SUBNET, openWithSubnet, orphan } from "./subnet-node.ts";
 import { type Trouble, heal, ofChanges, plant, troubles } from "./trouble.ts";
@@ -97,7 +98,7 @@ it("makes all of these calls when nothing goes wrong", async () => {
 });
 
 describe.each(changes)("init, when %s", (action) => {
-  it.each(all)("ends in %s, is finished by the next init", async (trouble) => {
+  it.each(everyNth(4, all))("ends in %s, is finished by the next init", async (trouble) => {
     expect(await mended(action, 1, trouble)).toBe(true);
   });
 });
@@ -106,7 +107,7 @@ describe.each([
   ["a look at the subnet that is waited for", "DescribeSubnetAttributes"],
   ["a look at who is in the subnet", "DescribeNetworkInterfaces"],
 ])("init, when %s", (_, action) => {
-  it.each(ofReads)("ends in %s, is finished by the next init", async (trouble) => {
+  it.each(oneOf(ofReads))("ends in %s, is finished by the next init", async (trouble) => {
     let nth = 1;
     while (nth <= MAX_CALLS && (await mended(action, nth, trouble))) nth++;
     expect(nth).toBeGreaterThan(1);

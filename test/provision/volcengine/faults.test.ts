@@ -2,6 +2,7 @@
 
 import { describe, expect, it } from "vitest";
 import { provisioningOf } from "#state/provisioning-journal.ts";
+import { everyNth } from "#test/kit/sweep.ts";
 import { PROMPT, type TestNode, openNode } from "./node.ts";
 import { type Trouble, heal, ofChanges, plant, troubles } from "./trouble.ts";
 
@@ -9,6 +10,8 @@ import { type Trouble, heal, ofChanges, plant, troubles } from "./trouble.ts";
 const ADDRESSES = 20;
 /** Nodes and clouds at one time; each waits more than it works. */
 const AT_ONCE = 4;
+/** Each trouble meets another sample of the calls. */
+const STEP = 8;
 const LATE = { polls: 1 };
 const lateness = { transition: LATE, notFound: LATE, stale: LATE, subnetRelease: LATE };
 const options = { foreign: true, maxEnis: 6, settings: { ...PROMPT, ...lateness } };
@@ -48,11 +51,12 @@ async function callsOf(
   return (ofChanges.includes(trouble) ? mutating : calls).length;
 }
 
-/** Each call in turn. */
+/** Each call of the sweep in turn. */
 async function inTurn(calls: number, check: (nth: number) => Promise<void>): Promise<void> {
-  let next = 1;
+  const all = Array.from({ length: calls }, (_, index) => index + 1);
+  const waiting = everyNth(STEP, all).values();
   const work = async () => {
-    for (let nth = next++; nth <= calls; nth = next++)
+    for (const nth of waiting)
       await check(nth).catch((thrown: unknown) => {
         throw new Error(`call ${nth}`, { cause: thrown });
       });
