@@ -21,19 +21,19 @@ test: setup build ## Run every test that needs only apt and npm, except the long
 
 test-kubernetes: setup build ## Run the tests that need Kubernetes 1.34 programs, from PATH or fetched with micromamba (as root)
 	@test/setup/kubernetes.sh kubectl kube-apiserver kube-controller-manager helm >/dev/null
-	@TEST_SEED=$${TEST_SEED-20261121} test/setup/lane.sh test/setup/test.sh kubernetes
+	@TEST_SEED=$${TEST_SEED-20261121} test/setup/test.sh kubernetes
 
 test-systemd: setup build ## Install, upgrade and remove the .deb under systemd in QEMU (as root)
 	@test/setup/apt.sh systemd
 	@test/setup/lane.sh vitest run --project long test/long/systemd.test.ts --testNamePattern "From the .deb|README"
 
-test-full: setup build ## Run every test, the long ones too (needs Go, to build a newer etcd)
+test-full: setup build ## Run every test, with the long ones and whole sweeps (needs Go, to build a newer etcd)
 	@test/setup/apt.sh full
 	@test/setup/kubernetes.sh kubectl kube-apiserver kube-controller-manager helm >/dev/null
-	@test/setup/test.sh unit system kubernetes long
+	@TEST_SWEEPS=whole test/setup/test.sh unit system kubernetes long
 
 fresh-machine: setup ## Run `make demo` on bare Debian 12 and 13 systems of the last commit (as root, some minutes)
-	@vitest run --project long test/long/fresh-machine.test.ts --testNamePattern "make demo"
+	@vitest run --project long-alone test/long/fresh-machine.test.ts --testNamePattern "make demo"
 
 torture: setup build ## Torture a node: 1,000,000 operations in process, 20,000 through real processes (as root)
 	@node test/torture/in-process.ts --operations 1000000

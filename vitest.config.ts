@@ -13,6 +13,10 @@ const LANES = {
 const ALONE_FOLDERS = ["containerd", "demo"];
 /** Folders of tests that take too long for `make test`, or that test the fake clouds themselves; `make test-full` runs them. */
 const LONG_FOLDERS = ["long", "clouds"];
+/** Long tests that look at the whole machine, or need all of it. */
+const LONG_ALONE_FILES = ["bench-cluster", "demos", "fresh-machine"].map(
+  (name) => `test/long/${name}.test.ts`,
+);
 /** Folders of tests that need Kubernetes programs, which apt does not have; `make test-kubernetes` runs them. */
 const KUBERNETES_FOLDERS = ["kubernetes"];
 
@@ -33,13 +37,14 @@ const everyTestOf = (folders: readonly string[]): string[] =>
 /** Tests of which one file runs at a time. */
 function oneByOne(
   name: string,
-  folders: readonly string[],
-  setting: { readonly limit: number; readonly order: number },
+  include: string[],
+  setting: { readonly limit: number; readonly order: number; readonly exclude?: string[] },
 ) {
   return {
     test: {
       name,
-      include: everyTestOf(folders),
+      include,
+      exclude: setting.exclude ?? [],
       globalSetup: ["./test/setup/real-machine.ts"],
       pool: "forks" as const,
       fileParallelism: false,
@@ -73,12 +78,20 @@ export default defineConfig({
           sequence: { groupOrder: 0 },
         },
       },
-      oneByOne("lane-one", LANES["lane-one"], { limit: SYSTEM_LIMIT_MS, order: 1 }),
-      oneByOne("lane-two", LANES["lane-two"], { limit: SYSTEM_LIMIT_MS, order: 2 }),
-      oneByOne("lane-three", LANES["lane-three"], { limit: SYSTEM_LIMIT_MS, order: 3 }),
-      oneByOne("alone", ALONE_FOLDERS, { limit: SYSTEM_LIMIT_MS, order: 4 }),
-      oneByOne("kubernetes", KUBERNETES_FOLDERS, { limit: SYSTEM_LIMIT_MS, order: 5 }),
-      oneByOne("long", LONG_FOLDERS, { limit: LONG_LIMIT_MS, order: 6 }),
+      oneByOne("lane-one", everyTestOf(LANES["lane-one"]), { limit: SYSTEM_LIMIT_MS, order: 1 }),
+      oneByOne("lane-two", everyTestOf(LANES["lane-two"]), { limit: SYSTEM_LIMIT_MS, order: 2 }),
+      oneByOne("lane-three", everyTestOf(LANES["lane-three"]), {
+        limit: SYSTEM_LIMIT_MS,
+        order: 3,
+      }),
+      oneByOne("alone", everyTestOf(ALONE_FOLDERS), { limit: SYSTEM_LIMIT_MS, order: 4 }),
+      oneByOne("kubernetes", everyTestOf(KUBERNETES_FOLDERS), { limit: SYSTEM_LIMIT_MS, order: 5 }),
+      oneByOne("long", everyTestOf(LONG_FOLDERS), {
+        limit: LONG_LIMIT_MS,
+        order: 6,
+        exclude: LONG_ALONE_FILES,
+      }),
+      oneByOne("long-alone", LONG_ALONE_FILES, { limit: LONG_LIMIT_MS, order: 7 }),
     ],
   },
 });

@@ -3,20 +3,15 @@
 import { join, resolve } from "node:path";
 import { expect, test } from "vitest";
 import { rowsNamed } from "#bench/rows.ts";
-import { readSamples } from "#bench/samples.ts";
+import { clusterRows } from "#bench/rows/cluster.ts";
+import { LIMIT_MS, measureOnce } from "#test/bench/measure-once.ts";
 import { run } from "#test/kit/process.ts";
-import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
-const LIMIT_MS = 1_800_000;
+/** bench-cluster.test.ts has the others. */
+const rows = rowsNamed([]).filter((row) => !clusterRows.includes(row));
 
-test.each(rowsNamed([]).map((row) => [row.name, row] as const))("%s", async (name, row) => {
-  await using folder = await temporaryFolder();
-  const once = ["--rounds", "1", "--results", folder.path, name];
-  await run([process.execPath, join(ROOT, "bench/run.ts"), ...once], { limit: LIMIT_MS });
-  const found = readSamples(folder.path, name).map((one) => one.contestant);
-  expect(found).toEqual(["cocoon-net", ...Object.keys(row.peers)]);
-});
+test.for(rows)("$name", (row) => measureOnce(row));
 
 test("a build is compared with itself", async () => {
   const compare = [join(ROOT, "bench/compare.ts"), "--rounds", "1", "--built", ROOT, "restart"];

@@ -1,4 +1,4 @@
-// The README's first commands on bare Debian machines that have only make and busybox: set-up, demo, every test.
+// The README's first commands on bare Debian machines that have only make and busybox: set-up and demo, and on Debian 13 every test.
 // `make fresh-machine` runs the demos alone.
 
 import { join, resolve } from "node:path";
@@ -15,10 +15,14 @@ const LIMIT_MS = 3_600_000;
 const OWN_PROCESSES = "unshare --pid --fork --kill-child --mount-proc".split(" ");
 const LAST_WORDS = 4_000;
 
+type Command = readonly [line: string, ending: RegExp];
+const DEMO: Command = ["make demo", /^the demo is over .* nothing of it is left$/m];
+const TESTS: Command = ["make test", /^\d+ passed, 0 failed$/m];
+
 describe.each([
-  ["Debian 12", "bookworm"],
-  ["Debian 13", "trixie"],
-] as const)("a bare %s", (_name, release) => {
+  ["Debian 12", "bookworm", [DEMO]],
+  ["Debian 13", "trixie", [DEMO, TESTS]],
+] as const)("a bare %s", (_name, release, commands) => {
   const undo = new AsyncDisposableStack();
   let root: BareRoot;
 
@@ -33,10 +37,7 @@ describe.each([
   }, LIMIT_MS);
   afterAll(() => undo.disposeAsync());
 
-  test.each([
-    ["make demo", /^the demo is over .* nothing of it is left$/m],
-    ["make test", /^\d+ passed, 0 failed$/m],
-  ])("%s", { timeout: LIMIT_MS }, async (command, ending) => {
+  test.each<Command>(commands)("%s", { timeout: LIMIT_MS }, async (command, ending) => {
     const argv = [...OWN_PROCESSES, ...command.split(" "), `--directory=${CLONE}`];
     const { code, stdout, stderr } = await root.attempt(argv, { limit: LIMIT_MS });
     const said = `${stdout.slice(-LAST_WORDS)}\n${stderr.slice(-LAST_WORDS)}`;

@@ -4,15 +4,18 @@ set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
 cd "$root"
 PATH="$root/node_modules/.bin:$PATH:/usr/local/sbin:/usr/sbin:/sbin"
-export PATH COCOON_TEST_SKIPPED_FAILS=1
+# The caller has just built dist, so tests may start it instead of the sources.
+export PATH COCOON_TEST_SKIPPED_FAILS=1 TEST_BUILT=1
 
-# One job: a vitest project, or one folder of a lane or a share of it. Its output appears as a whole when it ends.
+# One job: its name and what vitest shall run. Its output appears as a whole when it ends.
 if [ "${1:-}" = --job ]; then
-  results=$2 project=$3 folder=${4:-} share=${5:-}
-  name=$(basename "${folder:-$project}")${share:+-${share%/*}}
+  results=$2 name=$3
+  shift 3
   # Jobs that run together need separate caches.
-  set -- vitest run --no-cache --fsModuleCachePath "node_modules/.vitest-cache/$name" --project "$project" ${share:+"--shard=$share"}
-  [ -z "$folder" ] || set -- test/setup/lane.sh "$@" "$root/$folder/"
+  set -- vitest run --no-cache --fsModuleCachePath "node_modules/.vitest-cache/$name" "$@"
+  [ "$name" = unit ] || set -- test/setup/lane.sh "$@"
+  # An emulated machine and a kubelet have deadlines of their own, which a starved process misses.
+  case $name in long-systemd | kubernetes) set -- nice -n -10 "$@" ;; esac
   began=$(date +%s)
   echo "started: $name"
   "$@" >"$results/$name.log" 2>&1 || touch "$results/failed"
@@ -24,37 +27,82 @@ results=$(mktemp -d)
 trap 'rm -rf "$results"' EXIT
 trap 'exit 143' INT TERM
 
-# System tests wait for about half of their time, so two jobs share a processor. The upper limit saves memory.
-workers=$(($(nproc) * 2 + 1))
-[ "$workers" -le 6 ] || workers=6
+# System tests wait for about two thirds of their time, so three jobs share a processor. The upper limit saves memory.
+workers=$(($(nproc) * 3))
+[ "$workers" -le 8 ] || workers=8
 workers=${TEST_JOBS:-$workers}
-# These start first, so that no long job runs alone at the end.
-SLOW='test/(e2e|traffic|torture|cloud-e2e|stores|crash|fuzz|packaging|faults)( |$)'
 
-# As one job, test/e2e would run long after all others.
-lane_jobs() {
-  NO_COLOR=1 vitest list --filesOnly --project 'lane-*' >"$results/files"
-  sed -nE 's,^\[([^]]+)\] (test/[^/]+)/.*,\1 \2,p' "$results/files" | sort | uniq -c | sort -rn |
-    awk '$3 == "test/e2e" { print $2, $3, "1/2"; print $2, $3, "2/2"; next } { print $2, $3 }' >"$results/folders"
-  grep -E "$SLOW" "$results/folders"
-  grep -vE "$SLOW" "$results/folders"
+# These start first and in this order, so that no slow job runs alone at the end.
+SLOW='long-systemd long-traffic long-bench long-cloud-kill long-install-page long-upgrade long-newer-etcd long-power-cut
+  long-fuzz long-torture long-takeover long-mass-death long-hundred-nodes kubernetes
+  unit e2e-1 e2e-2 e2e-3 cloud-e2e-1 cloud-e2e-2 stores-1 stores-2 packaging torture system crash faults traffic upgrade fuzz'
+
+list_files() {
+  NO_COLOR=1 vitest list --filesOnly --project "$1" >"$results/files"
+  sed -nE 's,^\[[^]]+\] (test/.*),\1,p' "$results/files" | sort >"$results/sorted"
 }
 
-# Unit tests and the lanes share one queue. The other projects run afterwards, each alone.
+# A job for each folder, or for a share of a large one.
+system_jobs() {
+  list_files 'lane-*'
+  cut -d/ -f2 "$results/sorted" | uniq | while read -r folder; do
+    case $folder in
+    e2e) shares=3 ;;
+    cloud-e2e | stores) shares=2 ;;
+    *) echo "$folder $root/test/$folder/" && continue ;;
+    esac
+    for share in $(seq "$shares"); do echo "$folder-$share --shard=$share/$shares $root/test/$folder/"; done
+  done
+}
+
+# A job for each file. Files that build the same things in .setup, or that each start a Kubernetes cluster, share a job.
+long_jobs() {
+  list_files long
+  while read -r file; do
+    name=$(basename "$file" .test.ts)
+    case $file in
+    test/clouds/*) name=long-clouds ;;
+    */upgrade* | */vm-records-go-back.*) name=long-upgrade ;;
+    */bare-root.*) name=long-install-page ;;
+    */kubernetes-* | */cert-manager.*) name=kubernetes ;;
+    *) name=long-$name ;;
+    esac
+    echo "$name $root/$file"
+  done <"$results/sorted"
+}
+
+# Joins the lines of one name, and puts the slow jobs first.
+in_order() {
+  awk -v slow="$(echo $SLOW)" '
+    { name = $1; $1 = ""; if (!(name in job)) names[++count] = name; job[name] = job[name] $0 }
+    END {
+      for (i = 1; i <= split(slow, first); i++) if (first[i] in job) { print first[i] job[first[i]]; delete job[first[i]] }
+      for (i = 1; i <= count; i++) if (names[i] in job) print names[i] job[names[i]]
+    }'
+}
+
+# All jobs share one queue. Projects that look at the whole machine run afterwards, each alone.
 kinds() {
   alone=
   for kind in "$@"; do
     case $kind in
-    unit) echo unit ;;
+    unit) echo unit --project unit ;;
     system)
-      lane_jobs
+      system_jobs
       alone="$alone alone"
       ;;
-    *) alone="$alone $kind" ;;
+    kubernetes) echo "kubernetes $root/test/kubernetes/" ;;
+    long)
+      long_jobs
+      alone="$alone long-alone"
+      ;;
+    *) echo "test.sh: $kind is no kind of test; use unit, system, kubernetes or long" >&2 && exit 2 ;;
     esac
-  done >"$results/queue"
+  done >"$results/jobs"
+  in_order <"$results/jobs" >"$results/queue"
   xargs -r -L 1 -P "$workers" test/setup/test.sh --job "$results" <"$results/queue" || touch "$results/failed"
   for project in $alone; do
+    echo "started: $project"
     { vitest run --no-cache --project "$project" 2>&1 || touch "$results/failed"; } | tee "$results/$project.log"
   done
   [ ! -e "$results/times" ] || sort -rn "$results/times"

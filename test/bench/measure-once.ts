@@ -1,0 +1,19 @@
+// One round of a row of the benchmark, measured to its end. No figure is judged.
+
+import { resolve } from "node:path";
+import { expect } from "vitest";
+import type { Row } from "#bench/row.ts";
+import { readSamples } from "#bench/samples.ts";
+import { run } from "#test/kit/process.ts";
+import { temporaryFolder } from "#test/kit/temporary-folder.ts";
+
+const RUN = resolve(import.meta.dirname, "../../bench/run.ts");
+export const LIMIT_MS = 1_800_000;
+
+export async function measureOnce({ name, peers }: Row): Promise<void> {
+  await using folder = await temporaryFolder();
+  const once = ["--rounds", "1", "--results", folder.path, name];
+  await run([process.execPath, RUN, ...once], { limit: LIMIT_MS });
+  const found = readSamples(folder.path, name).map((one) => one.contestant);
+  expect(found).toEqual(["cocoon-net", ...Object.keys(peers)]);
+}
