@@ -1,4 +1,4 @@
-// Plants bugs one by one in the program that the tortured nodes run, and sees whether a rule is broken. As root, in a lane.
+// Plants bugs one by one in the program that the tortured nodes run, and sees whether a rule is broken. As root.
 // node test/torture/cluster/find-planted.ts [--steps n] [--only pattern] [--seed n] [--jobs n]
 
 import { join } from "node:path";
@@ -8,6 +8,7 @@ import { buildPlanted } from "./planted-program.ts";
 import { type PlantedInCluster, plantedInCluster } from "./planted.ts";
 
 const LONG = join(import.meta.dirname, "long.ts");
+const LANE = join(import.meta.dirname, "../../setup/lane.sh");
 const LOCAL = join(import.meta.dirname, "local-nodes.ts");
 /** Of a plan for one bug: milliseconds between two steps, and steps. */
 const [GAP, ROUND] = ["2500", "12"];
@@ -35,11 +36,11 @@ async function find(planted: PlantedInCluster): Promise<void> {
   const { troubles } = planted;
   const both = ["--seed", values.seed, "--steps", values.steps];
   const own = ["--rounds", join(program, "../rounds.jsonl"), "--failure", `${program}.failure`];
-  const short = ["--least", "0", "--whole", "--gap", GAP, "--round", ROUND];
+  const short = ["--least", "0", "--whole", "--impatient", "--gap", GAP, "--round", ROUND];
   const words =
     troubles === "local" ? [LOCAL] : [LONG, ...own, ...short, "--kinds", troubles.join(",")];
-  const { code, stdout, stderr } = await start([process.execPath, ...words, ...both], {
-    env: { TORTURE_PROGRAM: program },
+  const { code, stdout, stderr } = await start([LANE, process.execPath, ...words, ...both], {
+    env: { TORTURE_PROGRAM: program, NODE_COMPILE_CACHE: join(program, "../compiled") },
   }).exited;
   const rule = /^seed .*\n(.*)$/m.exec(stdout)?.[1] ?? "";
   // That something else went wrong is no proof that a rule sees the bug.

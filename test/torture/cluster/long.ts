@@ -1,7 +1,7 @@
 // Tortures clusters by hand, as root, after make build: until all runs together have done enough to them, or a rule is broken.
 // TORTURE_STORE=redis: their store is a Redis with a replica, and no etcd.
 // node test/torture/cluster/long.ts [--steps n] [--minutes n] [--seed n] [--rounds file] [--failure folder] [--replay file] [--whole]
-//   [--round steps] [--gap ms] [--kinds list]
+//   [--round steps] [--gap ms] [--kinds list] [--impatient]
 
 import { testSeed } from "#test/kit/seed.ts";
 import { readFileSync } from "node:fs";
@@ -22,6 +22,7 @@ import {
   resets,
   roundsOf,
 } from "./plan.ts";
+import { violationsOf } from "./rules.ts";
 import { storeName } from "./store-choice.ts";
 import { countsOf, deedsIn, noteRound, readRounds, sumOf, tableOf } from "./tally.ts";
 import { NODES, World } from "./world.ts";
@@ -29,6 +30,7 @@ import { NODES, World } from "./world.ts";
 /** Shorter plans that are tried after a failure, each in a world of its own. */
 const TRIES = 12;
 const REPLAYS = 5;
+const LASTING = 12_000;
 
 const { values } = parseArgs({
   options: {
@@ -46,6 +48,8 @@ const { values } = parseArgs({
     kinds: { type: "string", default: "" },
     /** A failure is not made shorter. */
     whole: { type: "boolean", default: false },
+    /** A broken rule ends the process in the middle of a round. Needs a lane of its own, which ends the machines. */
+    impatient: { type: "boolean", default: false },
   },
 });
 
@@ -103,6 +107,7 @@ async function liveOnce(
 ): Promise<Broken | undefined> {
   const worldSeed = episodeSeed(seed, life);
   await using world = await World.begin(worldSeed);
+  using _watch = values.impatient ? exitWhenBroken(world, seed) : undefined;
   const operations: Step[] = [];
   for (let round = 0; round < ROUNDS && !isOver(); round++) {
     const own = episodeSeed(seed, life * ROUNDS + round);
@@ -126,6 +131,18 @@ async function liveOnce(
     return broken;
   }
   return undefined;
+}
+
+/** A cluster that has broken a rule may never end its round. The history lags, so a finding must outlast the longest trouble. */
+function exitWhenBroken({ history }: World, seed: number): Disposable {
+  let before: readonly string[] = [];
+  return setInterval(() => {
+    const now = violationsOf(history.events);
+    const lasting = now.find((one) => before.includes(one));
+    before = now;
+    if (lasting !== undefined)
+      process.stdout.write(`seed ${seed}, during a round:\n${lasting}\n`, () => process.exit(1));
+  }, LASTING);
 }
 
 async function runNoted(world: World, steps: readonly Step[]): Promise<readonly string[]> {
