@@ -3,15 +3,20 @@
 import type { Ip } from "#core/address/address.ts";
 import type { PeerRoutePort } from "#broker/peers/peer-routes.ts";
 import { openLinks } from "./links.ts";
-import { type NetlinkRequest, attribute, flag, messageType } from "./netlink/netlink-codec.ts";
-import type { Netlink } from "./netlink/netlink.ts";
+import {
+  type NetlinkRequest,
+  attribute,
+  flag,
+  messageType,
+} from "#broker/linux/netlink/netlink-codec.ts";
+import type { Netlink } from "#broker/linux/netlink/netlink.ts";
 import {
   ROUTE_PROTOCOL,
   everyIpv4Entry,
   nda,
   neighbourBody,
   readNeighbour,
-} from "./netlink/route-codec.ts";
+} from "#broker/linux/netlink/route-codec.ts";
 
 /** NTF_PROXY, and its place in struct ndmsg. */
 const [PROXY, FLAGS] = [0x08, 10];
