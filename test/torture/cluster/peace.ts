@@ -117,14 +117,15 @@ export async function compareBooks(world: World): Promise<void> {
   const { central, era, withoutRoot } = world.observer;
   world.allowGuests(false);
   await lookUntil(world, async () => {
-    const statuses = await Promise.all(world.nodes.map(({ machine }) => statusOf(machine)));
-    const behind = statuses.find(({ cluster }) => cluster?.unsynced !== 0);
-    if (behind !== undefined) return `${behind.node} has leases that the store does not have`;
     const look = async () => ({
       books: await Promise.all(world.nodes.map((node) => booksOf(node, world))),
       blocks: await readAll(central.store, central.keys.blocks(), MAX_ENTRIES),
     });
     const { books, blocks } = await look();
+    // After the look: a cooling address may become free at any moment.
+    const statuses = await Promise.all(world.nodes.map(({ machine }) => statusOf(machine)));
+    const behind = statuses.find(({ cluster }) => cluster?.unsynced !== 0);
+    if (behind !== undefined) return `${behind.node} has leases that the store does not have`;
     const { entries: fresh, revision } = await readAll(
       central.store,
       `${central.keys.root}/`,

@@ -117,6 +117,8 @@ function* wrongBlock(
     if (!isInherited) return;
   }
   if (before === undefined || ownerOf(before) === ownerOf(change)) return;
+  // A copy of the store repeats what happened before it was taken. The cloud has changed since.
+  if (change.era > 1 && change.revision <= (began.get(change.era) ?? 0n)) return;
   // It is home again.
   const isPart = (other: Change): boolean =>
     other !== before && ownerOf(other) === ownerOf(before) && overlaps(block, blockIn(other)!);
