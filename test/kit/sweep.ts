@@ -6,15 +6,12 @@ import { expect } from "vitest";
 import { randomOf } from "./random.ts";
 import { testSeed } from "./seed.ts";
 
-/** Set by `make test-full`. */
-const WHOLE_SWEEPS = process.env["TEST_SWEEPS"] === "whole";
-
-let random: (() => number) | undefined;
+let seed: number | undefined;
+const streams = new Map<string, () => number>();
 
 /** Every `step`th case, from a seeded start. Neighbours are mostly alike, so this covers more than a free choice. */
 export function everyNth<T>(step: number, cases: readonly T[]): T[] {
-  if (WHOLE_SWEEPS) return [...cases];
-  random ??= seeded();
+  if (process.env["TEST_SWEEPS"] === "whole") return [...cases];
   const start = Math.floor(random() * Math.min(step, cases.length));
   return cases.filter((_, index) => index % step === start);
 }
@@ -22,8 +19,12 @@ export function everyNth<T>(step: number, cases: readonly T[]): T[] {
 /** One case, such as one store for a scenario that is not about the store. */
 export const oneOf = <T>(cases: readonly T[]): T[] => everyNth(cases.length, cases);
 
-/** All files have one seed. With the name of the file in it, they do not all choose the same store. */
-function seeded(): () => number {
-  const file = basename(expect.getState().testPath ?? "");
-  return randomOf((testSeed() ^ crc32(file)) >>> 1);
+/** Each file and each test has its own numbers. So they choose differently, and a test that runs alone repeats its choice. */
+function random(): number {
+  const { testPath = "", currentTestName = "" } = expect.getState();
+  const key = basename(testPath) + currentTestName;
+  seed ??= testSeed();
+  const stream = streams.get(key) ?? randomOf((seed ^ crc32(key)) >>> 1);
+  streams.set(key, stream);
+  return stream();
 }
