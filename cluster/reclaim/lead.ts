@@ -27,7 +27,7 @@ const FRESH = MINUTE;
 /** Looks that pass until a cloud that failed is asked again: half a minute, as a rule. */
 const RETRY_LOOKS = 3;
 
-/** Ends when `signal` aborts; throws what the store throws, and then nobody leads. */
+/** Ends when `signal` aborts or the leadership is lost; throws what the store throws, and then nobody leads. */
 export async function lead(leadership: Leadership, signal: AbortSignal): Promise<void> {
   const { central, clock, period } = leadership;
   const memories = new Map<string, Memory>();
@@ -37,6 +37,8 @@ export async function lead(leadership: Leadership, signal: AbortSignal): Promise
     while (!signal.aborted) {
       const now = clock.boottime();
       const view = await readReclaim(central);
+      // The key can go while the session lives. Every write would then be refused.
+      if (view.leader?.revision !== leadership.token.is) return;
       remember(view, memories, now);
       const isSuspended = await holdBrake(leadership, view, memories, now);
       const due = [

@@ -47,12 +47,18 @@ export interface ReclaimView {
   readonly sagas: ReadonlyMap<string, KnownSaga>;
   readonly brake: Brake;
   readonly brakeEntry: Entry | undefined;
+  readonly leader: Entry | undefined;
 }
 
 export async function readReclaim({ store, keys }: CentralStore): Promise<ReclaimView> {
   const namedUnder = (prefix: string) => readNamed(store, prefix, MAX_NODES);
   // Sessions last: who registers meanwhile is alive.
-  const [config, brakeEntry, pause] = await store.get([keys.config, keys.brake, keys.pause]);
+  const [config, brakeEntry, pause, leader] = await store.get([
+    keys.config,
+    keys.brake,
+    keys.pause,
+    keys.leader,
+  ]);
   const sagas = await namedUnder(keys.reclaim());
   const records = await namedUnder(keys.nodes());
   const alive = new Set((await namedUnder(keys.sessions())).map(({ name }) => name));
@@ -78,6 +84,7 @@ export async function readReclaim({ store, keys }: CentralStore): Promise<Reclai
     ),
     brake: brakeIn(brakeEntry, pause),
     brakeEntry,
+    leader,
   };
 }
 

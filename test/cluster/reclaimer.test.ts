@@ -7,6 +7,7 @@ import { FORGOTTEN, readNodes } from "#cluster/read-nodes.ts";
 import { readNode } from "#cluster/records.ts";
 import { readBlocks } from "#cluster/registration.ts";
 import { pauseReclaim } from "#cluster/reclaim/pause.ts";
+import { settle } from "#cluster/settle.ts";
 import type { Transaction } from "#cluster/store.ts";
 import { BrokerError } from "#core/errors.ts";
 import { put } from "#test/kit/central-client.ts";
@@ -49,6 +50,17 @@ test("a node whose machine is off loses its part in the cloud, then its block, w
   expect(await statusOf(world, "dead")).toBe(FORGOTTEN);
   // The same name stands for the same place among the blocks.
   expect(await joinAs(world, { node: "dead" })).toMatchObject({ epoch: 2, subnet: block?.prefix });
+});
+
+test("the only reclaimer leads again after its key was deleted", async () => {
+  await using world = await startWorld();
+  const { store, keys } = world;
+  await using _reclaimer = world.reclaimer("one");
+  await waitFor(async () => (await store.get([keys.leader]))[0], { what: "a leader" });
+  await settle(store, [], [{ key: keys.leader }]);
+  await world.die("dead");
+  await freed(world, "dead");
+  expect(world.taken).toEqual(["alias of dead"]);
 });
 
 test("a machine that runs loses nothing, and a person is told once", async () => {
