@@ -116,9 +116,10 @@ test("why names the node, where no broker runs or the store is asked for", async
   expect((await run("why 10.1.10.9 --cluster")).out).toMatch(/^state +free/m);
   const [from, to] = ["a", "b"].map((node) => ({ node, epoch: 1 }));
   const home = { subnet: "10.1.100.0/23", gateway: "10.1.100.1" };
-  const move = { step: "moving", from, to, home, places: [], since: new Date().toISOString() };
+  const since = new Date(Date.now() - 2 * 3_600_000).toISOString();
+  const move = { step: "moving", from, to, home, places: [], since };
   await cluster.put("/cocoon-net/moves/10.1.100.9", move);
-  expect((await run("why 10.1.100.9 --cluster")).out).toMatch(/^moving +from a to b, begun now/m);
+  expect((await run("why 10.1.100.9 --cluster")).out).toMatch(/^moving +from a to b, begun 2 h/m);
   expect(await run("why ten --cluster")).toMatchObject({ code: 4 });
 });
 
