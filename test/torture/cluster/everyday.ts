@@ -3,7 +3,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { ipFromNumber } from "#core/address/address.ts";
 import { parsePrefix, prefixLast } from "#core/address/prefix.ts";
-import { fencedAfter } from "#core/cluster/reclaim-rules.ts";
 import { SECOND } from "#core/time.ts";
 import { setDrain } from "#cluster/drain-node.ts";
 import { forgetNode, planForgetting } from "#cluster/forget-node.ts";
@@ -13,45 +12,16 @@ import { readAll } from "#cluster/read-all.ts";
 import { readNodes } from "#cluster/read-nodes.ts";
 import { pauseReclaim, resumeReclaim } from "#cluster/reclaim/pause.ts";
 import { settle } from "#cluster/settle.ts";
-import { type KeyChange, MAX_OPERATIONS } from "#cluster/store.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
+import { HELD, type Verdict, edit, isClosed, nodeOf, unless } from "./event-kit.ts";
+import { fencing } from "./fencing.ts";
 import type { Everyday, Step } from "./plan.ts";
-import { leasesOf, makePeace, statusOf } from "./peace.ts";
+import { leasesOf, statusOf } from "./peace.ts";
 import { type Node, type World, thresholds } from "./world.ts";
 
-/** Counted, not timed: a busy machine may stand still. Together they are far less than a node's periodic audit. */
-const [MOST_LOOKS, LOOK_EVERY] = [240, 250];
 const MAX_ENTRIES = 10_000;
-/** Seconds. */
-const LONG_UPTIME = 2_000_000;
 
-type Verdict = Promise<string | undefined>;
-
-async function unless(isSo: () => boolean | Promise<boolean>, fault: string): Verdict {
-  for (let looks = 0; looks < MOST_LOOKS; looks++) {
-    if (await isSo()) return undefined;
-    await delay(LOOK_EVERY);
-  }
-  return fault;
-}
-
-const nodeOf = (step: Step, { nodes }: World): Node => nodes[step.node % nodes.length]!;
-const isClosed = async ({ machine }: Pick<Node, "machine">, why: string) =>
-  (await statusOf(machine)).cluster?.closed?.includes(why) === true;
 const subnetOf = async ({ machine }: Node) => parsePrefix((await machine.pool()).subnet)!;
-
-async function edit({ observer, history }: World, changes: readonly KeyChange[]): Promise<void> {
-  for (let first = 0; first < changes.length; first += MAX_OPERATIONS) {
-    const outcome = await settle(
-      observer.central.store,
-      [],
-      changes.slice(first, first + MAX_OPERATIONS),
-    );
-    if (outcome.made)
-      history.note({ kind: "edited", era: observer.era, revision: outcome.revision });
-  }
-  await observer.catchUp();
-}
 
 export const everyday: Record<Everyday, (step: Step, world: World) => Verdict> = {
   async "disk cloned"(step, world) {
@@ -249,32 +219,5 @@ export const everyday: Record<Everyday, (step: Step, world: World) => Verdict> =
     return closed ?? fault;
   },
 
-  /** Its cloud says that it runs, so it keeps its blocks. It must fence itself in time, and stay fenced over a restart and a boot. */
-  async "restarted while cut off"(step, world) {
-    const { central, view } = world.observer;
-    const node = nodeOf(step, world);
-    const { machine } = node;
-    const restart = async (uptime?: number) => {
-      await machine.kill();
-      if (uptime !== undefined) await machine.boot(uptime);
-      await machine.start();
-    };
-    const unlessFenced = async (when: string) =>
-      (await statusOf(machine)).cluster?.closed === undefined ? `it allocates ${when}` : undefined;
-    // The next boot's clock will be behind this one's.
-    await restart(LONG_UPTIME);
-    await makePeace(world);
-    await machine.plug("down");
-    await waitFor(() => !view.has(central.keys.sessions(node.name)), { what: "its silence" });
-    await delay(fencedAfter(thresholds.fence) * SECOND);
-    const fault =
-      (await unlessFenced("after its fence")) ??
-      (await restart().then(() => unlessFenced("after a restart"))) ??
-      (await restart(0).then(() => unlessFenced("after a boot")));
-    await machine.plug("up");
-    return fault;
-  },
+  ...fencing,
 };
-
-/** The reason of a pause that lasts until its event is over. */
-export const HELD = "held by an event";

@@ -38,6 +38,8 @@ const EVERYDAY = [
   "instance not listed",
   "local node cut off",
   "restarted while cut off",
+  "leader deposed",
+  "replaced machine returns",
 ] as const;
 export type Everyday = (typeof EVERYDAY)[number];
 export const isEveryday = (kind: string): kind is Everyday => EVERYDAY.some((one) => one === kind);

@@ -73,9 +73,10 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   },
   {
     bug: "a reclaimer that leads no more goes on",
-    troubles: ["machine off", "reclaimer stands still"],
+    troubles: ["leader deposed"],
     edits: [
       edit("cluster/reclaim/transitions.ts", "[...this.#own, ...conditions]", "[...conditions]"),
+      edit("cluster/reclaim/lead.ts", "view.leader?.revision !== leadership.token.is", "false"),
     ],
   },
   {
@@ -101,7 +102,7 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   },
   {
     bug: "epochs are not compared: who was replaced is a member again",
-    troubles: ["machine off"],
+    troubles: ["replaced machine returns"],
     edits: [
       edit(
         "core/cluster/membership.ts",
