@@ -64,6 +64,7 @@ test.each(oneOf(Object.keys(centralServers)))(
     await expect.poll(() => one.leaseOf(ip)).toMatchObject({ mac: MAC });
     await expect.poll(() => two.via(ip)).toBeUndefined();
 
+    await two.cocoonNet("move", fixed, "--to", "node-1");
     await one.cocoonNet("cluster", "edit", "--routes", "off");
     const refused = await one.tryCocoonNet("move", ip, "--to", "node-2");
     expect(refused.stderr).toContain("does not route single addresses");
