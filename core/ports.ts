@@ -166,6 +166,6 @@ export interface LinkWitness {
   holderOf(ips: readonly Ip[]): Promise<Mac | undefined>;
   /** Those of the addresses that have moved to another node and are leased there. */
   hosted(
-    blocks: readonly { readonly gateway: Ip; addresses(): IteratorObject<Ip> }[],
+    blocks: readonly { readonly gateway: Ip; readonly addresses: () => IteratorObject<Ip> }[],
   ): Promise<ReadonlySet<Ip>>;
 }

@@ -31,8 +31,9 @@ interface Options {
 
 export function linkChecks(options: Options): LinkChecks {
   const { link, recorded, pool, services, telemetry } = options;
-  const unasked = (thrown: unknown): undefined =>
-    void telemetry.log.warn(`cannot ask the other nodes by ARP: ${inWords(thrown)}`);
+  function unasked(thrown: unknown): undefined {
+    telemetry.log.warn(`cannot ask the other nodes by ARP: ${inWords(thrown)}`);
+  }
 
   function* servedIn({ subnet }: AddressHome): Generator<Ip> {
     const block = parsePrefix(subnet);
