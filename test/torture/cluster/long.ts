@@ -55,7 +55,9 @@ const { values } = parseArgs({
 
 const named = values.kinds.split(",").filter((kind) => kind !== "");
 const RESET = "store put back";
-const only = named.filter((kind) => !isEveryday(kind) && kind !== RESET) as Trouble[];
+const troublesAmong = (all: readonly string[]) =>
+  all.filter((kind) => !isEveryday(kind) && kind !== RESET) as Trouble[];
+const only = troublesAmong(named);
 /** Rounds of a world: rules read its whole history. Rounds of a few kinds are short. */
 const ROUNDS = named.length === 0 ? 2 : 6;
 if (values.replay === "") await torture();
@@ -94,6 +96,15 @@ async function torture(): Promise<void> {
   process.stdout.write(`${tableOf(readRounds(values.rounds))}\n`);
 }
 
+/** In the second half of a run, the troubles that chance has neglected. None: any. */
+function troublesToDraw(): readonly Trouble[] {
+  const counts = countsOf(readRounds(values.rounds));
+  if (named.length > 0 || 2 * sumOf(counts.values()) < Number(values.steps)) return only;
+  return troublesAmong(
+    [...counts].flatMap(([kind, count]) => (count < Number(values.least) ? kind : [])),
+  );
+}
+
 interface Broken {
   readonly plan: Plan;
   readonly message: string;
@@ -112,7 +123,7 @@ async function liveOnce(
   for (let round = 0; round < ROUNDS && !isOver(); round++) {
     const own = episodeSeed(seed, life * ROUNDS + round);
     const count = named.length > 0 && only.length === 0 ? 0 : Number(values.round);
-    const troubles = makePlan(own, count, { gap: Number(values.gap), only });
+    const troubles = makePlan(own, count, { gap: Number(values.gap), only: troublesToDraw() });
     const steps = [
       ...troubles,
       ...everydaySteps(randomFrom(own), named),
