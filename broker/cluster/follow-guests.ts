@@ -52,20 +52,20 @@ export function createFollower(options: FollowOptions): Follower {
   const fetching = new Map<Ip, ReturnType<FetchAddress>>();
   const waiting = new Set<Mac>();
   /** When the last try failed, oldest first. */
-  const failures = new Map<Ip, Millis>();
+  const failures = new Map<Ip, { readonly at: Millis; readonly why: string }>();
   const failedWithin = (ip: Ip, time: Millis): boolean =>
-    now() - (failures.get(ip) ?? -Infinity) < time;
+    now() - (failures.get(ip)?.at ?? -Infinity) < time;
 
   function start(ip: Ip, claim: Claim): ReturnType<FetchAddress> {
     const done =
       fetching.get(ip) ??
       options.fetch(ip, claim).then((error) => {
         fetching.delete(ip);
-        const isRepeat = failedWithin(ip, GIVEN_UP);
+        const isRepeat = failedWithin(ip, GIVEN_UP) && failures.get(ip)?.why === error?.message;
         for (const [other] of failures)
           if (other === ip || !failedWithin(other, GIVEN_UP)) failures.delete(other);
         if (error === undefined) return undefined;
-        failures.set(ip, now());
+        failures.set(ip, { at: now(), why: error.message });
         if (!isRepeat)
           options.failed(claim.wakes ?? claim.restarts ?? claim.follows ?? "", ip, error);
         return error;

@@ -152,8 +152,9 @@ export function createMoves(options: MovesOptions): Moves {
         await advance({ ip, entry: { ...entry, revision: outcome.revision }, move: next });
       };
       const isLeaving = move.step === "releasing" && isSame(move.from, own);
+      if (isLeaving && move.refused !== "" && isLate(move)) await make([{ key: entry.key }]);
       // One that is in its node's subnet, and was in nobody's pool, comes home by this way too.
-      if (isLeaving && isSame(move.to, own) && (await inPoolFile(ip, hasAddress)))
+      else if (isLeaving && isSame(move.to, own) && (await inPoolFile(ip, hasAddress)))
         await make([{ key: entry.key }]);
       else if (isLeaving && move.refused === "" && needsHolder(move)) {
         const file = await readPool();

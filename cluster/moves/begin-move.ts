@@ -33,7 +33,7 @@ export async function beginMove(
   signal.throwIfAborted();
   const { ip, to } = order;
   const { store, keys } = central;
-  const seen = await seeAddress(central, ip, to);
+  const seen = withoutRefusal(await seeAddress(central, ip, to));
   const found = planMove(seen);
   if ("refused" in found) throw refusal(found.refused, ip, to, seen);
   if (found.plan === "go-on" || seen.to === undefined) return;
@@ -62,6 +62,10 @@ export async function beginMove(
     hint: "run the same command again",
   });
 }
+
+/** A refused move is over. Its record stays where the command or broker that began it ended before the answer. */
+const withoutRefusal = (seen: SeenAddress): SeenAddress =>
+  (seen.move?.refused ?? "") === "" ? seen : { ...seen, move: undefined, underWay: undefined };
 
 /** A broker's claim counts only once the node that has the address has checked it. */
 function requireCheck(ip: Ip, seen: SeenAddress, from: SeenParty): void {

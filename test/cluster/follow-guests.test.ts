@@ -4,11 +4,13 @@ import { expect, test } from "vitest";
 import { ip } from "#core/address/address.ts";
 import { putReservation } from "#core/ledger/record.ts";
 import { isOfPool } from "#core/space/pool.ts";
-import { SECOND } from "#core/time.ts";
+import { HOUR, SECOND } from "#core/time.ts";
 import { listDepartures } from "#broker/cluster/departures.ts";
 import { addressFetcher } from "#broker/cluster/fetch-address.ts";
 import { type FollowOptions, createFollower } from "#broker/cluster/follow-guests.ts";
 import { poolOf } from "#broker/setup/node-pool.ts";
+import { seeAddress } from "#cluster/moves/move-view.ts";
+import { moveBetween } from "#cluster/moves/new-move.ts";
 import { settle } from "#cluster/settle.ts";
 import { mac } from "#test/core/lease-fixtures.ts";
 import { put } from "#test/kit/central-client.ts";
@@ -74,6 +76,26 @@ test.each([
   await world.follower.bring({ mac: GUEST });
   await expect.poll(() => world.failures).toEqual([expect.stringContaining(reason)]);
   expect(world.follower.bring({ mac: GUEST })).toBeUndefined();
+  expectGuestOn(world, ONE);
+});
+
+test.each([TWO, THREE])("a refusal that nobody has read does not stop a move to %s", async (to) => {
+  await using world = await start();
+  const seen = await seeAddress(world, ADDRESS, TWO);
+  const move = { ...moveBetween(seen, seen.from!, seen.to!), refused: "it is still there" };
+  await put(world.store, world.keys.moves(ADDRESS), JSON.stringify(move));
+  await world.move(ADDRESS, to);
+  expectGuestOn(world, to);
+});
+
+test("the old node removes a refusal that nobody has read for ten minutes", async () => {
+  await using world = await start();
+  const seen = await seeAddress(world, ADDRESS, TWO);
+  const since = new Date(Date.now() - HOUR).toISOString();
+  const move = { ...moveBetween(seen, seen.from!, seen.to!), refused: "it is still there", since };
+  const key = world.keys.moves(ADDRESS);
+  await put(world.store, key, JSON.stringify(move));
+  await expect.poll(() => world.store.get([key])).toEqual([undefined]);
   expectGuestOn(world, ONE);
 });
 

@@ -173,8 +173,10 @@ try {
   process.stdout.write(
     `seed ${seed}, after ${JSON.stringify(counts)}:\n${thrown instanceof Broken ? thrown.message : String(thrown)}\n`,
   );
+  for (const { running, node } of vms)
+    process.stderr.write((await node.tryCocoonNet("why", running.ip, "--cluster")).stdout);
   for (const { name, broker } of nodes)
-    process.stderr.write(`${name}:\n${broker.logs().slice(-4_000)}\n`);
+    process.stderr.write(`${name}:\n${broker.logs().slice(-20_000)}\n`);
   process.exitCode = 1;
 } finally {
   stop.abort();
