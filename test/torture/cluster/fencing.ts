@@ -77,7 +77,10 @@ export const fencing = {
     await stop();
     await old.start();
     const isRefused = () => isClosed({ machine: old }, "replaced");
-    const fault = await unless(async () => view.has(session) || isRefused(), "it hears nothing");
+    const fault = await unless(
+      async () => view.has(session) || isRefused(),
+      "it does not learn that it was replaced",
+    );
     const isMember = view.has(session);
     await old.kill();
     await node.machine.start();
