@@ -32,7 +32,8 @@ const MEANINGS: Readonly<Record<RouteName, string>> = {
     "Removes a block, or drains it while it is in use, as `pool remove` does. Refuses unknown keys.",
   fsck: "Compares the ledger with the node. `repair: true` corrects the differences.",
   health: "200 while the process responds.",
-  ready: "200 while the broker allocates addresses; otherwise 503 with a `reason`.",
+  ready:
+    "200 once the broker serves; otherwise 503 with a `reason`. A full, drained, fenced or cloned node answers 200: see `/v1/status`.",
   metrics: "[Metrics](metrics.md) in the Prometheus text format.",
 };
 
