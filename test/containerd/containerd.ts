@@ -1,4 +1,5 @@
 // A real containerd with folders, socket and CNI folders of its own, whose containers join the network of one namespace.
+import { randomUUID } from "node:crypto";
 import { mkdir, readdir, readFile, rmdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { buildImage, IMAGE_NAME } from "./image.ts";
@@ -12,7 +13,6 @@ const CGROUP_FOLDER = "/sys/fs/cgroup";
 /** Copies, not overlays, which do not lie on top of each other everywhere; the image is small. */
 const SNAPSHOTS = ["--snapshotter", "native"];
 const IMAGE_OPTIONS = [...SNAPSHOTS, IMAGE_NAME];
-let started = 0;
 
 export type ContainerdSetting = {
   namespace: NetworkNamespace;
@@ -49,8 +49,8 @@ export type Containerd = AsyncDisposable & {
 /** Starts containerd, waits until it answers, and gives it the busybox image. */
 export async function startContainerd(setting: ContainerdSetting): Promise<Containerd> {
   await using undo = new AsyncDisposableStack();
-  started += 1;
-  const group = `cocoon-net-test-${process.pid}-${started}`;
+  // Control groups belong to the whole machine, and process numbers repeat in each lane.
+  const group = `cocoon-net-test-${randomUUID().slice(0, 8)}`;
   const folder = join(setting.folder, "containerd");
   const socket = join(folder, "containerd.sock");
   await prepare(setting, folder, socket);
