@@ -49,6 +49,10 @@ export interface Follower extends Keeper {
 export function createFollower(options: FollowOptions): Follower {
   const { follows, now, isOwn } = options;
   let departed: Departures = new Map();
+  /** The lists that were taken before. A list that has changed is another object. */
+  const known = new WeakSet<Departures>();
+  /** Listed anew since the last try began. That try may have come too early, on an older node's list. */
+  let fresh = new Set<Ip>();
   const fetching = new Map<Ip, ReturnType<FetchAddress>>();
   const waiting = new Set<Mac>();
   /** When the last try failed, oldest first. */
@@ -57,6 +61,7 @@ export function createFollower(options: FollowOptions): Follower {
     now() - (failures.get(ip)?.at ?? -Infinity) < time;
 
   function start(ip: Ip, claim: Claim): ReturnType<FetchAddress> {
+    if (!fetching.has(ip)) fresh.delete(ip);
     const done =
       fetching.get(ip) ??
       options.fetch(ip, claim).then((error) => {
@@ -65,6 +70,7 @@ export function createFollower(options: FollowOptions): Follower {
         for (const [other] of failures)
           if (other === ip || !failedWithin(other, GIVEN_UP)) failures.delete(other);
         if (error === undefined) return undefined;
+        if (fresh.has(ip)) keeper.touch();
         failures.set(ip, { at: now(), why: error.message });
         if (!isRepeat)
           options.failed(claim.wakes ?? claim.restarts ?? claim.follows ?? "", ip, error);
@@ -94,11 +100,12 @@ export function createFollower(options: FollowOptions): Follower {
     return mayAsk ? start(ip, claim) : undefined;
   }
 
-  const keeper = createKeeper({
+  const keeper: Keeper = createKeeper({
     name: "follow",
     async look() {
+      const isDue = (ip: Ip): boolean => fresh.has(ip) || !failedWithin(ip, RETRY);
       for (const [mac, ip] of departed)
-        if (!fetching.has(ip) && !isOwn(ip) && !options.hasAddress(mac) && !failedWithin(ip, RETRY))
+        if (!fetching.has(ip) && !isOwn(ip) && !options.hasAddress(mac) && isDue(ip))
           void fetchFor(ip, { follows: mac });
       return departed.size === 0 ? undefined : RETRY;
     },
@@ -107,7 +114,11 @@ export function createFollower(options: FollowOptions): Follower {
   return {
     ...keeper,
     take(departures) {
-      departed = new Map([...departures].flatMap((vms) => [...vms]));
+      const lists = [...departures];
+      departed = new Map(lists.flatMap((vms) => [...vms]));
+      const listed = lists.flatMap((vms) => (known.has(vms) ? [] : [...vms.values()]));
+      fresh = new Set([...fresh, ...listed]).intersection(new Set(departed.values()));
+      for (const vms of lists) known.add(vms);
       keeper.touch();
     },
     note: (mac) => void (departed.has(mac) && keeper.touch()),

@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest";
 import { ip } from "#core/address/address.ts";
+import { BrokerError } from "#core/errors.ts";
 import { putReservation } from "#core/ledger/record.ts";
 import { isOfPool } from "#core/space/pool.ts";
 import { HOUR, SECOND } from "#core/time.ts";
@@ -77,6 +78,23 @@ test.each([
   await expect.poll(() => world.failures).toEqual([expect.stringContaining(reason)]);
   expect(world.follower.bring({ mac: GUEST })).toBeUndefined();
   expectGuestOn(world, ONE);
+});
+
+test.each(["after", "during"])("a departure %s a refused try is followed at once", async (when) => {
+  const answers: ((error: BrokerError) => void)[] = [];
+  // The clock stands still, so no wait between two tries ever ends.
+  await using world = await start({ fetch: () => new Promise((resolve) => answers.push(resolve)) });
+  const stop = new AbortController();
+  const running = world.follower.run(stop.signal);
+  const leave = () => world.follower.take([new Map([[GUEST, ADDRESS]])]);
+  await expect.poll(() => answers.length).toBe(1);
+  if (when === "during") leave();
+  answers[0]!(new BrokerError("address-unavailable", "it is still there"));
+  await expect.poll(() => world.failures.length).toBe(1);
+  if (when === "after") leave();
+  await expect.poll(() => answers.length).toBe(2);
+  stop.abort();
+  await running;
 });
 
 test.each([TWO, THREE])("a refusal that nobody has read does not stop a move to %s", async (to) => {
