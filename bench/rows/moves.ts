@@ -14,10 +14,10 @@ import { namespaces } from "#test/kit/namespaces.ts";
 import { runVm } from "#test/kit/running-vm.ts";
 import { WAIT_LIMIT_MS, waitFor } from "#test/kit/wait-for.ts";
 
-const OUTAGE = "from the old tap's end to the first answer, ms";
-const ROUTED = "from a node's keys to its route, ms";
-const MEMORY = "more memory than a broker of the same age without peers, MiB";
-const WRITES = "writes of an idle broker in 90 s";
+const OUTAGE = "outage, ms";
+const ROUTED = "until it is routed, ms";
+const MEMORY = "added memory, MiB";
+const WRITES = "idle writes";
 /** A broker collects its garbage at most a minute after its last work. */
 const REST: Millis = 90 * SECOND;
 /** Two keys each, and etcd takes 128 operations. */
@@ -113,7 +113,7 @@ async function manyPeers(dist: string): Promise<Subject> {
 export const moveRows: readonly Row[] = [
   {
     name: "migration",
-    title: "a VM migrates between nodes without a cloud",
+    title: "A VM migrates on `local`",
     rounds: 9,
     ours: migrations,
     peers: {},
@@ -121,7 +121,7 @@ export const moveRows: readonly Row[] = [
   },
   {
     name: "new-peer",
-    title: `a node joins ${NODES.toLocaleString("en")} others`,
+    title: `A node joins ${NODES.toLocaleString("en")} others`,
     rounds: 9,
     ours: manyPeers,
     peers: {},
