@@ -1,4 +1,4 @@
-// Limits how long a process that is told to stop waits for a store that does not answer.
+// Limits how long a stopping process waits for an unreachable store.
 
 import { type Millis, SECOND } from "#core/time.ts";
 import type { Store } from "./store.ts";

@@ -11,6 +11,11 @@ import { type ArpScan, scanLink } from "#broker/linux/packets/arp-scan.ts";
 const NO_SENDER = ip("0.0.0.0");
 /** More frames than this are not sent for one question. */
 const MAX_FRAMES = 2 ** 17;
+/** Each machine that is asked needs a socket. */
+const MAX_HOSTS = 256;
+
+type Links = Awaited<ReturnType<ReturnType<typeof openLinks>["observe"]>>;
+type Answers = Promise<[Mac, ReadonlySet<Ip>][]>;
 
 export interface LinkChoice {
   /** The interface is the one that has this address, or else the one named `nic`. */
@@ -26,8 +31,7 @@ export function linkWitness(netlink: Netlink, choice: LinkChoice): LinkWitness {
   const { from, nic, unused, patience } = choice;
 
   /** Nobody answers on a link without ARP. With `to`, the question has a sender, which a proxy entry needs. */
-  async function ask(wanted: readonly Ip[], to?: Mac): Promise<[Mac, ReadonlySet<Ip>][]> {
-    const links = await openLinks(netlink).observe();
+  async function ask(links: Links, wanted: readonly Ip[], to?: Mac): Answers {
     const link =
       links.find(({ addresses }) => addresses.some((address) => address.ip === from)) ??
       links.find(({ name }) => name === nic);
@@ -43,17 +47,24 @@ export function linkWitness(netlink: Netlink, choice: LinkChoice): LinkWitness {
 
   return {
     async holderOf(ips) {
-      const holders = await ask(ips);
+      const holders = await ask(await openLinks(netlink).observe(), ips);
       return holders.find(([, held]) => ips.every((one) => held.has(one)))?.[0];
     },
     async hosted(blocks) {
+      const links = await openLinks(netlink).observe();
       // A node that serves an address of a block has that block's gateway too.
-      const hosts = await ask(blocks.map(({ gateway }) => gateway));
+      const hosts = (
+        await ask(
+          links,
+          blocks.map(({ gateway }) => gateway),
+        )
+      ).slice(0, MAX_HOSTS);
       const most = Math.floor(MAX_FRAMES / hosts.length);
       const found = await Promise.all(
         hosts.map(([mac, gateways]) => {
           const shared = blocks.filter(({ gateway }) => gateways.has(gateway));
           return ask(
+            links,
             shared.flatMap(({ addresses }) => [...addresses().take(most)]).slice(0, most),
             mac,
           );

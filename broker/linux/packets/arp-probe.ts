@@ -13,8 +13,6 @@ export interface ArpQuestion {
   readonly wanted: Ip;
   /** An address that belongs to the card, so that the network lets the question pass. */
   readonly sender: Ip;
-  /** Answers from these MACs do not count. */
-  readonly ignored?: ReadonlySet<Mac>;
 }
 
 /** How many times the question is sent, how long each answer may take, and how often the socket is read, in milliseconds. */
@@ -56,7 +54,7 @@ function readAnswer(socket: number, question: ArpQuestion): Mac | undefined {
     const length = socketCalls.recv(socket, buffer, buffer.length, 0);
     if (length < 0) return undefined;
     const mac = answerIn(buffer.subarray(0, length), question);
-    if (mac !== undefined && question.ignored?.has(mac) !== true) return mac;
+    if (mac !== undefined) return mac;
   }
   return undefined;
 }
