@@ -48,6 +48,19 @@ export const forwards = (port: string): Promise<true> =>
     what: `${port} to forward`,
   });
 
+/**
+ * Adds the veth pair `here` and `there` and waits until both ends are operational. The kernel activates a link's
+ * queue some time after `ip link set up` returns, and until then it drops frames while reporting them as sent.
+ */
+export async function addVethPair(mtu = 1_500): Promise<void> {
+  const ends = ["here", "there"];
+  run(`ip link add here mtu ${mtu} type veth peer name there mtu ${mtu}`);
+  for (const end of ends) run(`ip link set ${end} up`);
+  await waitFor(() => ends.every((end) => run(`ip link show ${end}`).includes("state UP")), {
+    what: "the veth pair to be operational",
+  });
+}
+
 /** Runs a command line of plain words and answers its standard output. */
 export function run(line: string, input?: string): string {
   const [command = "", ...words] = line.split(" ");

@@ -14,7 +14,12 @@ import {
 import { PacketInbox } from "#broker/linux/packets/packet-inbox.ts";
 import { PacketOutbox } from "#broker/linux/packets/packet-outbox.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
-import { enterFreshNamespace, enterNamespaceWithoutIpv6, run } from "#test/kit/fresh-namespace.ts";
+import {
+  addVethPair,
+  enterFreshNamespace,
+  enterNamespaceWithoutIpv6,
+  run,
+} from "#test/kit/fresh-namespace.ts";
 
 const MTU = 1_200;
 const PORT = 6_767;
@@ -32,10 +37,7 @@ test.each([
   "of $of datagrams, those at $refused are refused and the others leave",
   async ({ refused, of }) => {
     enterNamespaceWithoutIpv6();
-    run(`ip link add here mtu ${MTU} type veth peer name there mtu ${MTU}`);
-    for (const link of ["here", "there"]) run(`ip link set ${link} up`);
-    // Until the kernel has seen to its carrier a link drops what it is given.
-    await waitFor(() => run("ip link show here").includes("state UP"), { what: "the link" });
+    await addVethPair(MTU);
     const outbox = new PacketOutbox(linkIndex("here"));
     for (let number = 0; number < of; number++)
       outbox.add(new Uint8Array(6).fill(0x02), (datagram) => {

@@ -1,25 +1,21 @@
 // What the kernel's filter takes for a server's reply and what is none: it hides nothing that came beside it.
 
-import { existsSync, writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { linkIndex } from "#broker/linux/packets/dhcp-libc.ts";
 import { writeDatagram } from "#broker/linux/packets/ip-datagram.ts";
 import { PacketOutbox } from "#broker/linux/packets/packet-outbox.ts";
 import { openReplyTap } from "#broker/linux/packets/reply-tap.ts";
-import { enterFreshNamespace, run } from "#test/kit/fresh-namespace.ts";
+import { addVethPair, enterNamespaceWithoutIpv6 } from "#test/kit/fresh-namespace.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
 
-const NO_IPV6 = "/proc/sys/net/ipv6/conf/all/disable_ipv6";
 const FLOW = { source: 0x0ac90901, destination: 0xffffffff, sourcePort: 67, destinationPort: 68 };
 const ETHERNET_HEADER = 14;
 
 test.each([24, 29, 33, 41])(
   "a frame of %i bytes without its headers is passed over",
   async (length) => {
-    enterFreshNamespace();
-    run("ip link add here type veth peer name there");
-    if (existsSync(NO_IPV6)) writeFileSync(NO_IPV6, "1");
-    for (const link of ["here", "there"]) run(`ip link set ${link} up`);
+    enterNamespaceWithoutIpv6();
+    await addVethPair();
     using tap = openReplyTap("there");
     expect(tap.hear()).toEqual([]);
     const outbox = new PacketOutbox(linkIndex("here"));
