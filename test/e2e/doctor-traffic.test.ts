@@ -98,6 +98,27 @@ test("paths that the settings block are no problem, and a leak is one", async ()
   });
 });
 
+test("a report of a smaller MTU is no answer: the ping is sent again at that size", async () => {
+  await using node = await startNode(routed({ dropCIDRs: ["203.0.113.0/24"] }));
+  await using _server = await serve(node.uplink);
+  await sh(
+    node,
+    `for ip in ${ROUTER_IP} 203.0.113.9; do ip route add $ip via ${ROUTER_IP} mtu lock 1300; done`,
+  );
+  const dropped = "blocked: by --drop-cidr";
+  expect(await traffic(node, "--to", "203.0.113.9:8080")).toMatchObject({
+    code: 0,
+    notPassing: { "pod to target": dropped, "vm to target": dropped },
+  });
+  expect(await node.cocoonNet("doctor", "--traffic", "--to", TARGET)).toMatch(
+    /^vm +target +passes +TCP, ping, ping of 1300 bytes$/m,
+  );
+  await sh(node, "iptables -I FORWARD -p icmp -m length --length 1000:1500 -j DROP");
+  expect((await traffic(node, "--to", TARGET)).notPassing["vm to target"]).toMatch(
+    /^fails: ping of 1300 bytes got no answer/,
+  );
+});
+
 describe("a broken path names its cause", () => {
   const chain = (family: string, hook: string, rule: string) =>
     `nft 'table ${family} ops { chain c { type filter hook ${hook} priority -20; ${rule}; }; }'`;

@@ -38,17 +38,29 @@ export const NO_ANSWER: SocketError = "ETIMEDOUT";
 const HEADER_BYTES = 28;
 const SMALL = 64;
 const [ECHO_REPLY, ECHO_REQUEST] = [0, 8];
+/** Each router on the way may report a smaller MTU. */
+const MTU_TRIES = 4;
 
+/** The outcome has the size that was sent last: a report of a smaller path MTU leads to a smaller packet. */
 export async function exchange(
   from: Endpoint,
   to: Endpoint | Remote,
   what: Exchange,
   limit: Millis,
+  tries = MTU_TRIES,
 ): Promise<Outcome> {
   const run = { tcp: handshake, udp: echo, icmp: ping }[what.protocol];
-  const { error, ...ports } = await run(from, to, limit, (what.size ?? SMALL) - HEADER_BYTES);
-  // The sender has learned a smaller path MTU, as a TCP connection would.
-  return { ...what, ...ports, error: error === "EMSGSIZE" ? undefined : error };
+  const result = await run(from, to, limit, (what.size ?? SMALL) - HEADER_BYTES);
+  if (result.error !== "EMSGSIZE" || tries === 1) return { ...what, ...result };
+  // A small ping is repeated too, because every ICMP socket receives the report about a large one.
+  const smaller = what.size === undefined ? {} : { size: Math.min(what.size, pathMtu(from, to)) };
+  return exchange(from, to, { ...what, ...smaller }, limit, tries - 1);
+}
+
+function pathMtu(from: Endpoint, { ip }: Remote): number {
+  using socket = new Socket(from.namespace, "icmp");
+  socket.connect({ ip, port: 0 });
+  return socket.pathMtu();
 }
 
 type Result = Pick<Outcome, "port" | "serverPort" | "error">;

@@ -17,6 +17,7 @@ const calls = {
   connect: call("int connect(int, const void *, uint32_t)"),
   getsockname: call("int getsockname(int, void *, void *)"),
   setsockopt: call("int setsockopt(int, int, int, const void *, uint32_t)"),
+  getsockopt: call("int getsockopt(int, int, int, void *, void *)"),
   sendto: call("int64_t sendto(int, const void *, size_t, int, const void *, uint32_t)"),
   recvfrom: call("int64_t recvfrom(int, void *, size_t, int, void *, void *)"),
   close: call("int close(int)"),
@@ -34,6 +35,8 @@ const OPTIONS = {
   onEth0: [1, 25, Buffer.from("eth0\0")],
   dontFragment: [0, 10, ints(2)],
 } as const;
+/** Level and name. */
+const IP_MTU = [0, 14] as const;
 const ADDRESS_BYTES = 16;
 const LARGEST_PACKET = 65_535;
 const POLL: Millis = 4;
@@ -86,6 +89,13 @@ export class Socket implements Disposable {
     const error = errorOf(calls.connect(this.#file, encode(to), ADDRESS_BYTES));
     if (error === "EINPROGRESS" || error === "EALREADY") return undefined;
     return error === undefined || error === "EISCONN" ? true : error;
+  }
+
+  /** What the kernel has learned about the path of a connected socket. */
+  pathMtu(): number {
+    const mtu = ints(0);
+    required("getsockopt", calls.getsockopt(this.#file, ...IP_MTU, mtu, ints(mtu.length)));
+    return mtu.readInt32LE();
   }
 
   send(bytes: Uint8Array, to: SocketAddress): SocketError | undefined {
