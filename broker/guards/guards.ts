@@ -230,7 +230,9 @@ export function createGuards(options: GuardsOptions): Guards {
     scan(signal) {
       links.readAll();
       const limited = ({ port, mac }: ArpAnswer): void => problems.limited(port, mac, limit);
-      return scanPool({ ports, kernel, pool, limit, limited }, signal);
+      const started = (addresses: number): void =>
+        telemetry.log.info({ addresses }, "first start: asking by ARP for running VMs' addresses");
+      return scanPool({ ports, kernel, pool, limit, limited, started }, signal);
     },
     async start(answers = []) {
       await bridge.additional.load().catch(trouble);

@@ -100,11 +100,13 @@ export interface ScanOptions {
   /** Answers that count for one port. 0: no limit. */
   readonly limit: number;
   readonly limited: (answer: ArpAnswer) => void;
+  /** Called before the first question, with the number of addresses. */
+  readonly started: (addresses: number) => void;
 }
 
 /** Asks for every address of the pool. It takes no time on a bridge without running ports. */
 export async function scanPool(
-  { ports, kernel, pool, limit, limited }: ScanOptions,
+  { ports, kernel, pool, limit, limited, started }: ScanOptions,
   signal: AbortSignal,
 ): Promise<readonly (ArpAnswer & { readonly isCniPort: boolean })[]> {
   const { bridge } = ports.bridge.links;
@@ -120,7 +122,9 @@ export async function scanPool(
     if (kept.size < (limit || SCAN_LIMIT)) kept.set(key, answer);
     else limited(answer);
   };
-  await kernel.scan(bridge, questionsFor(pool).take(SCAN_LIMIT).toArray(), answered, signal);
+  const questions = questionsFor(pool).take(SCAN_LIMIT).toArray();
+  started(questions.length);
+  await kernel.scan(bridge, questions, answered, signal);
   return [...byPort].flatMap(([port, kept]) => {
     const isCniPort = assignedMac(ports.bridge.links.get(port)) !== undefined;
     return [...kept.values()].map((answer) => ({ ...answer, isCniPort }));

@@ -46,6 +46,7 @@ test("running VMs keep their addresses, within their ports' limits; only the fir
   await node.broker.kill();
   await node.broker.start();
   expect(await node.lease(at(50))).toBeUndefined();
+  expect(node.broker.logs().match(/asking by ARP/g)).toHaveLength(1);
 });
 
 test("a start beside the old DHCP server guards no port, and the next start still asks by ARP", async () => {
