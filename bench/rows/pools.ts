@@ -13,6 +13,8 @@ import { type Figures, OURS, type Row, type Subject, atMost } from "#bench/row.t
 const LOAD = join(import.meta.dirname, "../pools-load.ts");
 /** An idle server returns unused memory within this time. */
 const SETTLE_MS = 5_000;
+/** 50,000 claims take several minutes on a busy machine. */
+const LOAD_LIMIT_MS = 900_000;
 const figures = z.record(z.string(), z.number());
 
 async function served(
@@ -41,7 +43,10 @@ async function etcd(measure: (server: Server) => Promise<Figures>): Promise<Subj
 }
 
 const load = async ({ url, files }: Server, shape: "claims" | "fill"): Promise<Figures> =>
-  z.parse(figures, JSON.parse(await run([process.execPath, LOAD, shape, url, files])));
+  z.parse(
+    figures,
+    JSON.parse(await run([process.execPath, LOAD, shape, url, files], { limit: LOAD_LIMIT_MS })),
+  );
 
 async function memory(server: Server): Promise<Figures> {
   const mebibytes = async (field: string): Promise<number> => {

@@ -108,13 +108,11 @@ async function startBroker(machine: Guest): Promise<void> {
     "mount -t tmpfs none /disk/run",
     "mount -t tmpfs none /disk/tmp",
     "for name in dev proc sys; do mount -o bind /$name /disk/$name; done",
-    // The guests outside reach the broker through the machine's own card.
     "ip link add cni0 type bridge",
     `ip addr add ${GATEWAY}/16 dev cni0`,
     "ip link set cni0 up",
     "ip addr flush dev eth0",
-    "ip link set eth0 master cni0 up",
-    // That card is an uplink with many guests behind it, for which the guards must be off.
+    // The machine's card is an uplink with many guests behind it, for which the guards must be off.
     "(chroot /disk /broker daemon --log-format json --guest-mac-check=false --guest-isolation=false </dev/null >/dev/console 2>&1 &)",
   ];
   await machine.exec(mounts.join("; "));
@@ -124,6 +122,9 @@ async function startBroker(machine: Guest): Promise<void> {
   }).catch((cause: unknown) => {
     throw new Error(machine.console().slice(-4_000), { cause });
   });
+  // The guests outside reach the broker through this card. It joins last, because a first start with a running port
+  // asks for all 65,536 addresses by ARP, which takes minutes under emulation.
+  await machine.exec("ip link set eth0 master cni0 up");
 }
 
 /** Containers inside, guests outside, until the power goes at a moment that nobody chose. */
