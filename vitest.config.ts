@@ -1,16 +1,17 @@
 // Which tests run how. Unit tests run side by side. System tests (namespaces, runtimes, guests) run one file of a folder at a
 // time; test/setup/test.sh runs several folders at once, each with its own processes, mounts and namespaces.
+import { globSync, readFileSync } from "node:fs";
 import { defineConfig } from "vitest/config";
 import { SummaryReporter } from "#test/setup/summary-reporter.ts";
 
 /** Folders of tests that change only their own namespaces, disks and processes. They need root and Linux. */
 const LANES = {
   "lane-one": ["bench", "cloud-e2e", "packaging", "stores", "traffic", "vm", "web"],
-  "lane-two": ["conformance", "e2e", "kit", "system", "upgrade"],
+  "lane-two": ["conformance", "containerd", "e2e", "kit", "system", "upgrade"],
   "lane-three": ["crash", "durability", "faults", "fuzz", "go-version", "torture"],
 } as const;
 /** Folders of tests that look at the whole machine: nothing may run beside them. */
-const ALONE_FOLDERS = ["containerd", "demo"];
+const ALONE_FOLDERS = ["demo"];
 /** Folders of tests that take too long for `make test`, or that test the fake clouds themselves; `make test-full` runs them. */
 const LONG_FOLDERS = ["long", "clouds"];
 /** Long tests that look at the whole machine, or need all of it. */
@@ -33,6 +34,39 @@ const SYSTEM_POLL = { poll: { ...POLL.poll, interval: 250 } };
 
 const everyTestOf = (folders: readonly string[]): string[] =>
   folders.map((folder) => `test/${folder}/**/*.test.ts`);
+
+const unitFiles = globSync("test/**/*.test.ts", {
+  cwd: import.meta.dirname,
+  exclude: everyTestOf([
+    ...Object.values(LANES).flat(),
+    ...ALONE_FOLDERS,
+    ...KUBERNETES_FOLDERS,
+    ...LONG_FOLDERS,
+  ]),
+});
+
+/** Commands listen for signals, and `vi` replaces modules and clocks. Neither may reach another file. */
+const needsIsolation = (file: string): boolean =>
+  file.startsWith("test/cli/") ||
+  /\bvi\./.test(readFileSync(`${import.meta.dirname}/${file}`, "utf8"));
+
+/** Files that are not isolated share a worker, which loads the product's modules once. */
+function unit(name: string, { isolate }: { readonly isolate: boolean }) {
+  return {
+    test: {
+      name,
+      include: unitFiles.filter((file) => needsIsolation(file) === isolate),
+      isolate,
+      setupFiles: ["./test/setup/zod-messages.ts"],
+      pool: "threads" as const,
+      maxWorkers: "100%",
+      testTimeout: UNIT_LIMIT_MS,
+      hookTimeout: UNIT_LIMIT_MS,
+      expect: POLL,
+      sequence: { groupOrder: 0 },
+    },
+  };
+}
 
 /** Tests of which one file runs at a time. */
 function oneByOne(
@@ -60,24 +94,8 @@ export default defineConfig({
   test: {
     reporters: ["default", new SummaryReporter()],
     projects: [
-      {
-        test: {
-          name: "unit",
-          include: ["test/**/*.test.ts"],
-          exclude: everyTestOf([
-            ...Object.values(LANES).flat(),
-            ...ALONE_FOLDERS,
-            ...KUBERNETES_FOLDERS,
-            ...LONG_FOLDERS,
-          ]),
-          pool: "threads",
-          maxWorkers: "100%",
-          testTimeout: UNIT_LIMIT_MS,
-          hookTimeout: UNIT_LIMIT_MS,
-          expect: POLL,
-          sequence: { groupOrder: 0 },
-        },
-      },
+      unit("unit", { isolate: false }),
+      unit("unit-isolated", { isolate: true }),
       oneByOne("lane-one", everyTestOf(LANES["lane-one"]), { limit: SYSTEM_LIMIT_MS, order: 1 }),
       oneByOne("lane-two", everyTestOf(LANES["lane-two"]), { limit: SYSTEM_LIMIT_MS, order: 2 }),
       oneByOne("lane-three", everyTestOf(LANES["lane-three"]), {

@@ -13,7 +13,7 @@ if [ "${1:-}" = --job ]; then
   shift 3
   # Jobs that run together need separate caches.
   set -- vitest run --no-cache --fsModuleCachePath "node_modules/.vitest-cache/$name" "$@"
-  [ "$name" = unit ] || set -- test/setup/lane.sh "$@"
+  case $name in unit*) ;; *) set -- test/setup/lane.sh "$@" ;; esac
   # An emulated machine and a kubelet have deadlines of their own, which a starved process misses.
   case $name in long-systemd | kubernetes) set -- nice -n -10 "$@" ;; esac
   began=$(date +%s)
@@ -35,7 +35,8 @@ workers=${TEST_JOBS:-$workers}
 # These start first and in this order, so that no slow job runs alone at the end.
 SLOW='long-systemd long-traffic long-bench long-cloud-kill long-install-page long-upgrade long-newer-etcd long-power-cut
   long-fuzz long-torture long-takeover long-mass-death long-hundred-nodes kubernetes
-  unit e2e-1 e2e-2 e2e-3 cloud-e2e-1 cloud-e2e-2 stores-1 stores-2 packaging torture system crash faults traffic upgrade fuzz'
+  e2e-1 e2e-2 e2e-3 unit cloud-e2e-1 stores-1 packaging cloud-e2e-2 torture stores-2 system unit-isolated crash faults upgrade traffic
+  fuzz containerd conformance'
 
 list_files() {
   NO_COLOR=1 vitest list --filesOnly --project "$1" >"$results/files"
@@ -86,7 +87,8 @@ kinds() {
   alone=
   for kind in "$@"; do
     case $kind in
-    unit) echo unit --project unit ;;
+    # One worker takes the files in a fixed order, so a failure repeats.
+    unit) for project in unit unit-isolated; do echo "$project --project $project --maxWorkers 1"; done ;;
     system)
       system_jobs
       alone="$alone alone"
