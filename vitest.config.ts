@@ -1,8 +1,8 @@
 // Which tests run how. Unit tests run side by side. System tests (namespaces, runtimes, guests) run one file of a folder at a
 // time; test/setup/test.sh runs several folders at once, each with its own processes, mounts and namespaces.
-import { globSync, readFileSync } from "node:fs";
 import { defineConfig } from "vitest/config";
 import { SummaryReporter } from "#test/setup/summary-reporter.ts";
+import { unitFiles } from "#test/setup/unit-files.ts";
 
 /** Folders of tests that change only their own namespaces, disks and processes. They need root and Linux. */
 const LANES = {
@@ -35,27 +35,21 @@ const SYSTEM_POLL = { poll: { ...POLL.poll, interval: 250 } };
 const everyTestOf = (folders: readonly string[]): string[] =>
   folders.map((folder) => `test/${folder}/**/*.test.ts`);
 
-const unitFiles = globSync("test/**/*.test.ts", {
-  cwd: import.meta.dirname,
-  exclude: everyTestOf([
+const units = unitFiles(
+  everyTestOf([
     ...Object.values(LANES).flat(),
     ...ALONE_FOLDERS,
     ...KUBERNETES_FOLDERS,
     ...LONG_FOLDERS,
   ]),
-});
-
-/** Commands listen for signals, and `vi` replaces modules and clocks. Neither may reach another file. */
-const needsIsolation = (file: string): boolean =>
-  file.startsWith("test/cli/") ||
-  /\bvi\./.test(readFileSync(`${import.meta.dirname}/${file}`, "utf8"));
+);
 
 /** Files that are not isolated share a worker, which loads the product's modules once. */
 function unit(name: string, { isolate }: { readonly isolate: boolean }) {
   return {
     test: {
       name,
-      include: unitFiles.filter((file) => needsIsolation(file) === isolate),
+      include: isolate ? units.isolated : units.shared,
       isolate,
       setupFiles: ["./test/setup/zod-messages.ts"],
       pool: "threads" as const,
