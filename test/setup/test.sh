@@ -82,7 +82,7 @@ in_order() {
     }'
 }
 
-# All jobs share one queue. Projects that look at the whole machine run afterwards, each alone.
+# All jobs share one queue. Projects that look at the whole machine run before it, each alone.
 kinds() {
   alone=
   for kind in "$@"; do
@@ -102,11 +102,11 @@ kinds() {
     esac
   done >"$results/jobs"
   in_order <"$results/jobs" >"$results/queue"
-  xargs -r -L 1 -P "$workers" test/setup/test.sh --job "$results" <"$results/queue" || touch "$results/failed"
   for project in $alone; do
     echo "started: $project"
     { vitest run --no-cache --project "$project" 2>&1 || touch "$results/failed"; } | tee "$results/$project.log"
   done
+  xargs -r -L 1 -P "$workers" test/setup/test.sh --job "$results" <"$results/queue" || touch "$results/failed"
   [ ! -e "$results/times" ] || sort -rn "$results/times"
 }
 
