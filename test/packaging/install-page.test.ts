@@ -52,7 +52,7 @@ test("getting-started.md starts a VM, and a container that pings it", async () =
   await using _containerd = host.spawn(["containerd"]);
   await expect.poll(async () => (await host.attempt(["ctr", "version"])).code).toBe(0);
   const commands = [...(await commandsBySection("getting-started.md")).values()].flat();
-  await run("mount -t tmpfs none /srv", ...mountCgroups());
+  await run(...mountCgroups());
   const said = await run(...commands.filter((command) => !command.startsWith("apt ")));
   expect(said).toContain("3 packets transmitted, 3 packets received");
   expect(said).toContain("10.88.100.3");

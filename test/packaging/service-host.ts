@@ -14,14 +14,14 @@ const CONFINE = resolve(import.meta.dirname, "confine.ts");
 const SERVICE_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin";
 
 /**
- * Overlays take every change to /etc, /opt, /usr and /var; /run is new but for the namespaces; no container runtime is
+ * Overlays take every change to /etc, /opt, /srv, /usr and /var; /run is new but for the namespaces; no container runtime is
  * configured. Mounts are shared from here on, as systemd has them, so that a service's mount namespace gets what is mounted later.
  */
 const MAKE_HOST = `set -e
 upper=$1/upper; run=$1/run
 mkdir -p "$upper" "$run"
 mount -t tmpfs tmpfs "$upper"
-for folder in etc opt usr var; do
+for folder in etc opt srv usr var; do
   mkdir "$upper/$folder" "$upper/$folder.work"
   mount -t overlay -o "lowerdir=/$folder,upperdir=$upper/$folder,workdir=$upper/$folder.work" overlay "/$folder"
 done
