@@ -11,7 +11,7 @@ import { parsePoolFile, formatPoolFile, type PoolFile } from "#state/pool-file.t
 import { gkeScenario } from "#test/clouds/gce/scenario.ts";
 import { NODE, TestNode, goalOf, testNode } from "#test/provision/gke/node.ts";
 import { CONFIG, type TestCluster, testCluster } from "./central-store.ts";
-import { type Joined, joinAs } from "./join-as.ts";
+import { joinAs } from "./join-as.ts";
 import { type CallDeath, mortalCalls } from "./mortal-calls.ts";
 
 /** The second machine of the project. */
@@ -72,30 +72,28 @@ async function growingNode(
   await cloud.init(goalOf(subnet, { nodeName: node, poolSize: 13, growing: true }));
   const used = new Set<string>();
   const own = new Set(cloud.aliases(node));
-  let joined: Joined | undefined;
   const poolOf = (): PoolFile => {
     if (cloud.pool === undefined) throw new Error("there is no pool.json");
     return cloud.pool;
   };
+  const about = () => ({ ...machineOf(poolOf()), fence: 1 });
+  // As init does. Otherwise the other node could choose this subnet as a further block.
+  let joined = await joinAs(cluster, { node, subnet, about: about() });
   return {
     cloud,
     used,
     async start(death) {
-      await joined?.session.close();
-      const identity = joined?.identity;
-      const about = { ...machineOf(poolOf()), fence: 1 };
-      joined = await joinAs(cluster, { node, subnet, about, ...(identity && { identity }) });
+      await joined.session.close();
+      joined = await joinAs(cluster, { node, subnet, about: about(), identity: joined.identity });
       return mortal(cluster, { ...joined, node }, { cloud, poolOf, used }, death);
     },
     async die(death) {
-      if (joined === undefined) throw new Error("nobody has started");
       await joined.session.close();
       cloud.fake.change({ kind: "set-status", instance: node, status: "TERMINATED" });
       return mortal(cluster, { ...joined, node }, { cloud, poolOf, used }, death);
     },
     leftInCloud: () => cloud.aliases(node).filter((range) => !before.has(range)),
     async blocks() {
-      if (joined === undefined) throw new Error("nobody has started");
       const stored = await furtherBlocks(cluster, { ...joined, node });
       const { blocks } = poolOf();
       return {
