@@ -6,6 +6,7 @@ import { translates } from "#broker/offline/source-nat.ts";
 import { ip } from "#core/address/address.ts";
 import { namespaces } from "#test/kit/namespaces.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
+import { staticBusybox } from "#test/setup/static-busybox.ts";
 import { commandsBySection } from "./guide-page.ts";
 import { follow, followNext } from "./install-page.ts";
 import { serviceHost } from "./service-host.ts";
@@ -52,7 +53,8 @@ test("getting-started.md starts a VM, and a container that pings it", async () =
   await using _containerd = host.spawn(["containerd"]);
   await expect.poll(async () => (await host.attempt(["ctr", "version"])).code).toBe(0);
   const commands = [...(await commandsBySection("getting-started.md")).values()].flat();
-  await run(...mountCgroups());
+  // The machine may have the dynamically linked busybox, which the page's `apt install` replaces.
+  await run(`mount --bind ${await staticBusybox()} /bin/busybox`, ...mountCgroups());
   const said = await run(...commands.filter((command) => !command.startsWith("apt ")));
   expect(said).toContain("3 packets transmitted, 3 packets received");
   expect(said).toContain("10.88.100.3");
