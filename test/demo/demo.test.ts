@@ -5,12 +5,8 @@ import { start } from "#test/kit/process.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
 import { expectCleanRun, runDemo } from "./run-demo.ts";
 
-test.each([
-  { what: "demo.sh", with: "a virtual machine", DEMO_VM: "1" },
-  { what: "demo-pools.sh", with: "kubectl and two tenants", DEMO_VM: "0" },
-])("$what with $with succeeds and leaves nothing behind", ({ what, DEMO_VM }) =>
-  runDemo([what], DEMO_VM),
-);
+test("demo.sh with a virtual machine succeeds and leaves nothing behind", () =>
+  runDemo(["demo.sh"], "1"));
 
 test("DEMO_KEEP=1 serves the node's web page on loopback until Ctrl-C", () =>
   expectCleanRun(async (env) => {

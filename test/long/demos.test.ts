@@ -8,4 +8,5 @@ test.each<[string, ...string[]]>([
   ["demo-cluster.sh", "etcd"],
   ["demo-cluster.sh", "redis"],
   ["demo-reclaim.sh"],
+  ["demo-pools.sh"],
 ])("%# %s succeeds and leaves nothing behind", (...command) => runDemo(command));
