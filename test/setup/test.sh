@@ -36,7 +36,7 @@ workers=${TEST_JOBS:-$workers}
 SLOW='long-systemd long-traffic long-bench long-cloud-kill long-install-page long-upgrade long-newer-etcd long-power-cut
   long-fuzz long-torture long-takeover long-mass-death long-hundred-nodes kubernetes
   e2e-1 e2e-2 e2e-3 unit cloud-e2e-1 stores-1 packaging cloud-e2e-2 torture stores-2 system unit-isolated crash faults upgrade traffic
-  fuzz containerd conformance'
+  conformance fuzz long-reproducible long-arm64 long-lost-del web containerd bench go-version'
 
 list_files() {
   NO_COLOR=1 vitest list --filesOnly --project "$1" >"$results/files"
