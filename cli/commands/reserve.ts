@@ -93,9 +93,11 @@ async function matching(
   { ip, mac, vm, floating, cluster }: ReservationRequest,
 ): Promise<readonly ReservationAnswer[]> {
   const wantedMac = parseMac(mac ?? "") ?? mac;
+  // The argument may be a MAC instead of an address.
+  const argumentMac = parseMac(ip ?? "");
   return (await client.reservations()).filter(
     (one) =>
-      (ip ?? one.ip) === one.ip &&
+      (argumentMac === undefined ? (ip ?? one.ip) === one.ip : argumentMac === one.mac) &&
       (wantedMac ?? one.mac) === one.mac &&
       (vm ?? one.vm) === one.vm &&
       (cluster ?? one.cluster) === one.cluster &&
