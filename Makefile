@@ -27,7 +27,7 @@ test-systemd: setup build ## Install, upgrade and remove the .deb under systemd 
 	@test/setup/apt.sh systemd
 	@test/setup/lane.sh vitest run --project long test/long/systemd.test.ts --testNamePattern "From the .deb|README"
 
-test-full: setup build ## Run every test, with the long ones and whole sweeps (needs Go, to build a newer etcd)
+test-full: setup build ## Run every test, with the long ones and whole sweeps (over an hour; needs Go, to build a newer etcd)
 	@test/setup/apt.sh full
 	@test/setup/kubernetes.sh kubectl kube-apiserver kube-controller-manager helm >/dev/null
 	@TEST_SWEEPS=whole test/setup/test.sh unit system kubernetes long

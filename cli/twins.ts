@@ -22,7 +22,7 @@ const TWINS: Readonly<Record<string, string>> = {
 
 /** What people name after `get`, `describe` or `delete`, although the pools server has no such kind. */
 const OTHER_KINDS: ReadonlyMap<string, string> = new Map([
-  ["vm", "for this node's VMs, use cocoon-net vm"],
+  ["vm", "for this node's VMs, use cocoon-net vm list or cocoon-net vm remove"],
   ["reservation", "for this node's reservations, use cocoon-net reserve --list or --remove"],
 ]);
 

@@ -6,8 +6,8 @@ import { startPoolsServer } from "#test/kit/pools-server.ts";
 import { socketDoor } from "#test/kit/socket-door.ts";
 
 test.each([
-  ["get vms", "cocoon-net vm"],
-  ["delete vm/web", "cocoon-net vm"],
+  ["get vms", "cocoon-net vm list"],
+  ["delete vm/web", "cocoon-net vm list"],
   ["get reservations", "cocoon-net reserve --list"],
 ])("%s points to %s", async (line, twin) => {
   await using server = await startPoolsServer();
