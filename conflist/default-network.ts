@@ -6,6 +6,7 @@ import { BrokerError, toBrokerError } from "#core/errors.ts";
 import { readBounded } from "#state/read-bounded.ts";
 import { BOOT_GATE } from "./boot-gate.ts";
 import { type Conflist, containerNetwork, guestNetwork } from "./conflist.ts";
+import { foreignBridgeOf } from "./rival-networks.ts";
 import { readRuntimeFolders } from "./runtime-config.ts";
 import { MAX_CONFLIST_BYTES } from "./write.ts";
 
@@ -16,6 +17,8 @@ export interface NetworkFile {
   readonly fileName: string;
   /** `undefined` when the file cannot be read as a CNI configuration; runtimes stumble over it or skip it. */
   readonly network: string | undefined;
+  /** The bridge on which the network gives addresses that do not come from the broker. */
+  readonly foreignBridge?: string;
 }
 
 /** The folder's configuration files in the order in which runtimes take them; none when there is no folder. */
@@ -23,7 +26,7 @@ export async function listNetworks(folder: string): Promise<readonly NetworkFile
   const names = await listNames(folder);
   const files: NetworkFile[] = [];
   for (const fileName of names)
-    files.push({ fileName, network: await readName(join(folder, fileName)) });
+    files.push({ fileName, ...(await readNetwork(join(folder, fileName))) });
   return files.toSorted(byName);
 }
 
@@ -132,13 +135,15 @@ async function listNames(folder: string): Promise<readonly string[]> {
   }
 }
 
-async function readName(path: string): Promise<string | undefined> {
+async function readNetwork(path: string): Promise<Omit<NetworkFile, "fileName">> {
   try {
     const content: unknown = JSON.parse((await readBounded(path, MAX_CONFLIST_BYTES)) ?? "");
     const named = typeof content === "object" && content !== null && "name" in content;
-    return named && typeof content.name === "string" ? content.name : undefined;
+    const network = named && typeof content.name === "string" ? content.name : undefined;
+    const foreignBridge = foreignBridgeOf(content);
+    return foreignBridge === undefined ? { network } : { network, foreignBridge };
   } catch {
     // Not a configuration, whatever the reason: the type says so, and the command lists it.
-    return undefined;
+    return { network: undefined };
   }
 }

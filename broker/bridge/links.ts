@@ -36,6 +36,7 @@ export class BridgeLinks {
   readonly newVeths = new Set<number>();
   readonly #options: BridgeLinksOptions;
   readonly #links = new Map<number, BridgePort>();
+  readonly #watchers: ((index: number) => void)[] = [];
 
   constructor(options: BridgeLinksOptions) {
     this.#options = options;
@@ -51,6 +52,11 @@ export class BridgeLinks {
 
   isOnBridge(link: PortLink | undefined): boolean {
     return link?.bridge !== undefined && link.bridge === this.bridge?.index;
+  }
+
+  /** Calls back after each reading of a link, also of one that is gone. */
+  watch(watcher: (index: number) => void): void {
+    this.#watchers.push(watcher);
   }
 
   /** Applies the kernel's notifications. */
@@ -84,6 +90,11 @@ export class BridgeLinks {
   }
 
   #update(index: number, link: PortLink | undefined): void {
+    this.#store(index, link);
+    for (const watcher of this.#watchers) watcher(index);
+  }
+
+  #store(index: number, link: PortLink | undefined): void {
     const { links, table, now } = this.#options;
     if (link === undefined) {
       this.#links.delete(index);

@@ -25,6 +25,8 @@ export interface ContainersOptions {
   readonly closed: Closed;
   readonly elsewhere?: Elsewhere | undefined;
   readonly routeStands: (ip: Ip) => Promise<boolean>;
+  /** Reads which addresses the bridge's ports have taken since the last call. */
+  readonly findHolders?: (() => void) | undefined;
 }
 
 export const detach = (leasing: Leasing, request: DetachRequest): Promise<Released> =>
@@ -54,6 +56,7 @@ export function createContainers(options: ContainersOptions) {
       const identified = cocoon === undefined ? request : { ...request, cocoon };
       const add = (): Promise<AttachOutcome> =>
         leasing.submit("ADD", (state, moment) => decideAttach(state, identified, moment));
+      options.findHolders?.();
       let outcome = await add();
       while (
         outcome.kind === "refused" &&

@@ -39,6 +39,8 @@ export interface VmsOptions {
   readonly cocoon: Pick<CocoonList, "find" | "waitFor">;
   readonly gate: Gate;
   readonly emit: (event: BusinessEvent) => void;
+  /** Reads which addresses the bridge's ports have taken since the last call. */
+  readonly findHolders?: (() => void) | undefined;
 }
 
 /** Undefined for a relayed request. */
@@ -171,9 +173,10 @@ export class Vms implements VmLeasing {
 
   /** Checks the request against its port, and puts an admitted MAC on that port. */
   #admit(request: OfferRequest | BindRequest, port: Port): Sender | "refused" | "limited" {
-    const { leasing, bridge, guards } = this.#options;
+    const { leasing, bridge, guards, findHolders } = this.#options;
     const { macCheck, limit } = bridge.options;
     const { mac } = request;
+    findHolders?.();
     if (port === undefined) return macCheck && bridge.isPresent(mac) ? "refused" : {};
     const verdict = guards.ports.claim(port, mac);
     const [held, remaining] = [bridge.leases.of(mac), bridge.charges.remaining(port)];

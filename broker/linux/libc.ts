@@ -22,6 +22,7 @@ export const socketOptions = {
   receiveBufferForce: [SOL_SOCKET, 33],
   packetStatistics: [SOL_PACKET, 6],
   ignoreOutgoing: [SOL_PACKET, 23],
+  listenToAllNamespaces: [SOL_NETLINK, 8],
   strictRequests: [SOL_NETLINK, 12],
 } as const;
 export type SocketOption = keyof typeof socketOptions;

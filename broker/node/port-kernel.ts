@@ -37,6 +37,18 @@ export interface PortLinks {
   forward(op: "add" | "delete", index: number, mac: Mac): void;
 }
 
+/** The IPv4 addresses in the namespaces behind veths. */
+export interface PeerAddresses {
+  /** False if the kernel reports no changes in other namespaces. */
+  readonly isNotified: boolean;
+  /** Empty if the namespace is gone. */
+  of(namespace: number): ReadonlySet<Ip>;
+  /** The changes in any namespace since the last call, or `lost` if notifications were lost. */
+  changes(): { readonly added: readonly Ip[]; readonly removed: readonly Ip[] } | "lost";
+  /** Calls back once when an address may have changed. Read the changes after this call. */
+  onceInput(action: () => void): void;
+}
+
 export interface TableName {
   readonly family: "bridge" | "inet";
   readonly table: string;

@@ -62,6 +62,7 @@ export function createReconciler(options: ReconcilerOptions): Reconciler {
       const slice = all.slice(start, start + SLICE);
       for (const one of await findingsOf(judging, slice, rivals)) {
         const { lease, finding } = one;
+        if (finding === "silent" && leasing.ledger.holders.has(lease.ip)) continue;
         const known = suspects.get(lease.ip);
         const before = known?.lease === lease ? known : undefined;
         // Somebody has answered for the address since it was asked for: whoever it is, it is in use.

@@ -116,6 +116,19 @@ export function createConflists(options: ConflistsOptions): Keeper {
     });
   }
 
+  /** Such a network does not know our leases, so it can give a pod an address that is in use. */
+  async function reportRivals(folder: string): Promise<void> {
+    const files = await listNetworks(folder);
+    const rival = files.find(({ foreignBridge }) => foreignBridge === config.bridge);
+    if (rival === undefined) return health.clear("other-allocator");
+    health.warn("other-allocator", {
+      severity: rival === defaultNetwork(files) ? "problem" : "warning",
+      what: `Another allocator gives out addresses on ${config.bridge}`,
+      why: `the network ${rival.network} in ${folder}/${rival.fileName} does not know the broker's leases`,
+      next: "stop the program that installs that file, and then remove the file",
+    });
+  }
+
   /** Read anew until it is so: the operator may agree while the broker runs. */
   async function isAgreed(folder: string): Promise<boolean> {
     const pool = await readPoolFile(config.poolFile);
@@ -140,6 +153,7 @@ export function createConflists(options: ConflistsOptions): Keeper {
       const followed = options.follow(new Set([folder, config.cniConfDir]), () => keeper.touch());
       const isGated = wantsGate();
       if (!isGated) await removeBootGate(folder);
+      await reportRivals(folder);
       // A new Kubernetes node turns Ready with its first conflist.
       if (config.kubernetes && !isReady()) return WAITING;
       try {

@@ -175,14 +175,17 @@ export function createAllocators(
   options: ServicesOptions,
   services: Services,
   gate: Gate,
+  findHolders?: () => void,
 ): Allocators {
   const { pool, telemetry, health, routes } = options;
   const { closed } = gate;
-  const vms = new Vms({ ...services, pool, gate, emit: (event) => telemetry.record(event) });
+  const emit = telemetry.record.bind(telemetry);
+  const vms = new Vms({ ...services, pool, gate, emit, findHolders });
   const containers = createContainers({
     ...services,
     vms,
     closed,
+    findHolders,
     elsewhere: gate.elsewhere,
     routeStands: (ip) => routes.stands(ip),
   });

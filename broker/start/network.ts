@@ -2,15 +2,18 @@
 
 import { decideAdopt } from "#core/decide/vm-leases.ts";
 import type { PoolFile } from "#state/pool-file.ts";
+import { type BridgeHoldersTask, createBridgeHolders } from "#broker/holders/bridge-holders.ts";
 import { interfaceIndex } from "#broker/linux/libc.ts";
 import { smallestMtu } from "#broker/linux/mtu.ts";
 import { namesByMac } from "#broker/linux/nic-names.ts";
 import { openNodePorts, rememberNodePorts } from "#broker/linux/node-ports.ts";
+import { openPeerAddresses } from "#broker/linux/ports/peer-addresses.ts";
 import { openUplinkRoutes } from "#broker/linux/uplink-routes.ts";
 import type { PeerRoutes } from "#broker/peers/peer-routes.ts";
 import { type BridgeMtu, createBridgeMtu } from "#broker/setup/bridge-mtu.ts";
 import { createNodeKeeper } from "#broker/setup/node-keeper.ts";
 import { nodeNetworkOf } from "#broker/setup/node-network.ts";
+import { gatewayOf } from "#broker/setup/node-pool.ts";
 import { nodeReports } from "#broker/setup/node-reports.ts";
 import { createUplinks, withNicNames } from "#broker/setup/recorded-uplinks.ts";
 import { type Host, storeGuards } from "./open.ts";
@@ -23,6 +26,7 @@ export interface Network {
   readonly keeper: ReturnType<typeof createNodeKeeper>;
   readonly uplinks: ReturnType<typeof createUplinks>;
   readonly peerRoutes: PeerRoutes;
+  readonly holders: BridgeHoldersTask;
 }
 
 export async function setUpNetwork(host: Host): Promise<Network> {
@@ -54,8 +58,20 @@ export async function setUpNetwork(host: Host): Promise<Network> {
     for (const task of [keeper, uplinks, services.guards]) task?.touch();
   });
   await uplinks?.begin(host.signal);
+  const holders = createBridgeHolders({
+    leasing: services.leasing,
+    ports: services.guards.ports,
+    kernel,
+    addresses: host.opened.use(openPeerAddresses()),
+    gatewayOf: (ip) => gatewayOf(served.recorded, ip),
+    health,
+    log: telemetry.log,
+    trouble: (error) => services.trouble({ kind: "addresses-in-use" }, error),
+  });
+  // The first ARP scan would take the pods of an earlier network for VMs.
+  if (config.firstTakeover) await holders.readAll();
   await startGuards(host);
-  return { poolFile, mtu, keeper, uplinks, peerRoutes };
+  return { poolFile, mtu, keeper, uplinks, peerRoutes, holders };
 }
 
 /** At the first takeover of a bridge, running VMs keep their addresses. */

@@ -48,7 +48,7 @@ export async function setUp(host: Host): Promise<ReadyNode> {
     gatewayOf: (ip) => gatewayOf(served.recorded, ip),
   });
   const cluster = await wireCluster({ ...host, ...network }, signal);
-  const allocators = createAllocators(host, services, cluster);
+  const allocators = createAllocators(host, services, cluster, () => network.holders.catchUp());
   const dhcp = await openDhcp(host, network, allocators.vms);
   const conflists = keepConflists(host, network);
   services.onDisagreement(() => {
@@ -61,6 +61,7 @@ export async function setUp(host: Host): Promise<ReadyNode> {
     network.keeper,
     keepAddresses(host, network),
     guards,
+    network.holders,
     ...dhcp.tasks,
     sweepLeases(host),
     createClockWatch({ clock, mirroring, log: host.telemetry.log }),

@@ -54,6 +54,11 @@ export const inUse = (ranges: RangeSet, ip: Ip, lease: Lease | undefined) =>
     },
   );
 
+export const heldOnPort = (ip: Ip, ports: readonly string[]): BrokerError =>
+  new BrokerError("address-unavailable", `${ip} is in use on port ${ports.join(", ")}`, {
+    hint: "stop the pod or VM on that port, or request another address",
+  });
+
 export const notAllRequested = (wanted: readonly Ip[]) =>
   new BrokerError(
     "address-unavailable",

@@ -5,6 +5,7 @@ import {
   duplicate,
   excluded,
   exhausted,
+  heldOnPort,
   inUse,
   noneFreeForProbe,
   notAllRequested,
@@ -12,9 +13,9 @@ import {
   withheld,
 } from "./attach-refusals.ts";
 import { type Choice, chooseAddress, cursorName } from "./choose-address.ts";
+import { coolingEnded } from "./cooling-ended.ts";
 import { type Decision, unchanged } from "./effects.ts";
 import { BrokerError } from "#core/errors.ts";
-import type { BusinessEvent } from "#core/events.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import {
   type Attachment,
@@ -22,7 +23,6 @@ import {
   type ContainerLease,
   type ContainerOwner,
   type Lease,
-  describeOwner,
   ownerKey,
 } from "#core/ledger/lease.ts";
 import { isProbeContainer } from "#core/ledger/probe.ts";
@@ -248,6 +248,8 @@ function takeRequested(
   const reservation = ledger.reservations.at(ip);
   if (!mine && reservation !== undefined && reservation !== reservationFor(ledger, request))
     return alreadyReserved(reservation);
+  const rival = mine ? undefined : ledger.holders.rivalOf(ip, request.mac);
+  if (rival !== undefined && lease?.state !== "leased") return heldOnPort(ip, rival.ports);
   if (
     (lease === undefined || lease.state === "cooling" || mine) &&
     ledger.offer(ip) === undefined
@@ -255,21 +257,6 @@ function takeRequested(
     return { ip, shortened: false };
   }
   return inUse(ranges, ip, lease);
-}
-
-/** What there is to tell of an address that was asked for while it cooled after somebody else. */
-function coolingEnded(
-  ledger: Ledger,
-  { owner, pool, sticky }: AttachRequest,
-  ip: Ip,
-  now: Millis,
-): readonly BusinessEvent[] {
-  const lease = ledger.lease(ip);
-  if (lease?.state !== "cooling" || lease.until <= now) return [];
-  const isOwn = lease.owner !== undefined && ownerKey(lease.owner) === ownerKey(owner);
-  if (isOwn || (sticky !== undefined && lease.sticky === sticky)) return [];
-  const last = describeOwner(lease.owner);
-  return [{ event: "cooling.requested", ip, pool: pool.name, owner, last }];
 }
 
 function bound(

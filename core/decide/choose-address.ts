@@ -4,7 +4,7 @@ import { type Ip, familyBits } from "#core/address/address.ts";
 import { formatPrefix, prefixAddress } from "#core/address/prefix.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import type { Lease } from "#core/ledger/lease.ts";
-import { NODE_POOL, isAllocatable, nextFree } from "#core/space/pool.ts";
+import { NODE_POOL, isAllocatable, nextFree, placeOfFamily } from "#core/space/pool.ts";
 import type { Pool, RangeSet } from "#core/address/range.ts";
 
 export interface Choice {
@@ -28,7 +28,7 @@ export function chooseAddress(
 ): Choice | undefined {
   const ranges: RangeSet = pool.sets[set] ?? [];
   for (const lease of own) {
-    if (isOpen(ledger, ranges, lease.ip)) {
+    if (isOpen(ledger, ranges, lease.ip) && !ledger.holders.rivalOf(lease.ip, undefined)) {
       return { ip: lease.ip, shortened: false };
     }
   }
@@ -41,6 +41,24 @@ export function chooseAddress(
   }
   const oldest = oldestCooling(ledger, ranges);
   return oldest === undefined ? undefined : { ip: oldest.ip, shortened: true };
+}
+
+/** The IPv4 addresses that are allocated next, at most `limit`: free ones, then cooling ones. */
+export function nextAddresses(ledger: Ledger, pool: Pool, limit: number): readonly Ip[] {
+  const set = placeOfFamily(pool, 4);
+  const ranges: RangeSet = pool.sets[set] ?? [];
+  const next = new Set<Ip>();
+  for (const block of blocksOf(ranges)) {
+    let after = ledger.cursor(cursorName(pool, set));
+    while (next.size < limit) {
+      const free = nextFree(block, familyBits(4), after, ledger.space);
+      after = free && prefixAddress(free);
+      if (after === undefined || next.has(after)) break;
+      next.add(after);
+    }
+  }
+  const cooling = Iterator.from(ledger.cooling()).filter(({ ip }) => isOpen(ledger, ranges, ip));
+  return [...next, ...cooling.take(limit - next.size).map(({ ip }) => ip)];
 }
 
 const isOpen = (ledger: Ledger, ranges: RangeSet, ip: Ip): boolean =>
@@ -68,7 +86,7 @@ const blocksOfSet = new WeakMap<RangeSet, readonly RangeSet[]>();
 function oldestCooling(ledger: Ledger, ranges: RangeSet): Lease | undefined {
   let sticky: Lease | undefined;
   for (const lease of ledger.cooling()) {
-    if (!isOpen(ledger, ranges, lease.ip)) continue;
+    if (!isOpen(ledger, ranges, lease.ip) || ledger.holders.has(lease.ip)) continue;
     if (lease.sticky === undefined) return lease;
     sticky ??= lease;
   }

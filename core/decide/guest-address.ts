@@ -96,6 +96,9 @@ export function obstacleTo(
     return "the address may belong to another node";
   if (!isReservedForIt && lease?.state !== "leased" && ledger.reservations.at(ip) !== undefined)
     return "the address is reserved for another VM";
+  const isOwn = lease !== undefined && isOfGuest(lease) && lease.mac === mac;
+  if (!isOwn && ledger.holders.rivalOf(ip, mac) !== undefined)
+    return "the address is in use on another port";
   if (lease === undefined) return undefined;
   if (isFloating(lease)) return "the address is shared by other VMs";
   // An offer ends only the cooling: a failed commit may have brought the holder back.

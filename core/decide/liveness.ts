@@ -5,7 +5,7 @@ import type { Finding } from "#core/events.ts";
 import { type Attachment, type Lease, showsUse } from "#core/ledger/lease.ts";
 import { isProbe } from "#core/ledger/probe.ts";
 import { WAS_FLOATING } from "#core/ledger/static-lease.ts";
-import { isCocoonVm } from "#core/ledger/vm.ts";
+import { isCocoonVm, isFoundInNamespace } from "#core/ledger/vm.ts";
 import {
   FOUND_GRACE,
   GONE_GRACE,
@@ -27,6 +27,8 @@ export const isJudged = (lease: Lease): boolean =>
 export function judgedFrom(lease: Lease): Millis {
   const { owner, since } = lease;
   if (isProbe(lease) || (owner?.kind === "found" && owner.evidence === WAS_FLOATING)) return since;
+  // A pod has no DHCP lease to wait for.
+  if (isFoundInNamespace(lease)) return since;
   return since + (owner?.kind === "found" ? FOUND_GRACE : PROVISIONAL_GRACE);
 }
 

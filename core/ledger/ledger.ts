@@ -3,6 +3,7 @@
 import type { Ip, Mac } from "#core/address/address.ts";
 import { type Prefix, containsIp, singlePrefix } from "#core/address/prefix.ts";
 import { Expiry } from "./expiry.ts";
+import { BridgeHolders } from "./holders.ts";
 import type {
   ContainerLease,
   ContainerOwner,
@@ -41,9 +42,8 @@ export class Ledger {
   readonly #space = new Space();
   readonly #expiry = new Expiry();
   readonly #probes = new Set<Ip>();
-  readonly offers = new Offers((ip) => {
-    if (this.#leases.get(ip) === undefined) this.#settle(ip);
-  });
+  readonly offers = new Offers((ip) => this.#leases.get(ip) ?? this.#settle(ip));
+  readonly holders = new BridgeHolders((ip) => this.#leases.get(ip) ?? this.#settle(ip));
   readonly reservations: Omit<Reservations, "add" | "remove"> = this.#notes.reservations;
   readonly vms: Omit<VmRecords, "add" | "remove"> = this.#notes.vms;
   readonly names: Pick<LeaseIndex, "ofName" | "ofHostname" | "named"> = this.#leases;
@@ -217,11 +217,12 @@ export class Ledger {
     return this.offers.get(ip);
   }
 
-  /** Free: no lease record, offer or reservation. */
+  /** Free: no lease record, offer, reservation or holder on the bridge. */
   isFree(ip: Ip): boolean {
     return (
       this.#leases.get(ip) === undefined &&
       this.offers.get(ip) === undefined &&
+      !this.holders.has(ip) &&
       this.reservations.at(ip) === undefined
     );
   }
@@ -277,7 +278,7 @@ export class Ledger {
     return record;
   }
 
-  /** Invariant: an address is taken in the space exactly when it has a lease record, an offer or a reservation. */
+  /** Invariant: an address is taken in the space exactly when it is not free. */
   #settle(ip: Ip): void {
     if (this.isFree(ip)) this.#space.release(singlePrefix(ip));
     else this.#space.take(singlePrefix(ip));
