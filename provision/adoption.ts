@@ -136,7 +136,9 @@ function enclosingNetworks(
   { addresses }: AdoptionFacts,
 ): readonly string[] {
   return addresses
-    .filter(({ nic, cidr = "" }) => nic !== bridge && overlapsText(cidr, subnet))
+    .filter(
+      ({ nic, cidr = "" }) => nic !== bridge && !cidr.endsWith("/32") && overlapsText(cidr, subnet),
+    )
     .map(
       ({ nic, cidr }) =>
         `${formatPrefix(subnet)} is inside ${cidr} on ${nic}. Make sure that no host or DHCP server there uses these addresses`,

@@ -66,18 +66,25 @@ export function gatewayOf(subnet: Prefix, text: string | undefined): Ip {
   return gateway;
 }
 
+/** The links of flannel, Calico, Cilium and kube-router. */
+const OVERLAY_LINK = /^(flannel[\w.-]*|tunl0|\w+\.calico|wireguard\.cali|cilium_host|kube-bridge)$/;
+
 /** An address of the subnet on another interface would be unreachable, or make the pool's addresses so. */
 export function refuseOverlap(
   subnet: Prefix,
   bridge: string,
   addresses: readonly NicAddress[],
 ): void {
-  for (const { nic, ip } of addresses) {
+  for (const { nic, ip, cidr } of addresses) {
     const address = parseIp(ip);
     if (address === undefined || nic === bridge || !containsIp(subnet, address)) continue;
+    // flannel.1 has the network address alone, which is never allocated.
+    if (ipToNumber(address) === subnet.base && cidr === `${ip}/32`) continue;
     throw refuse(
       `--subnet ${formatPrefix(subnet)} holds ${ip}, which is in use on ${nic}`,
-      "give a block that no interface of this machine is in",
+      OVERLAY_LINK.test(nic)
+        ? `an earlier pod network left ${nic}; stop that network, then run: ip address flush dev ${nic}`
+        : "give a block that no interface of this machine is in",
     );
   }
 }
