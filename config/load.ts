@@ -8,6 +8,7 @@ import * as z from "zod/mini";
 import { BrokerError } from "#core/errors.ts";
 import { parseSeconds, parseSwitch } from "#core/written-values.ts";
 import { readConfigFile, readSmallFile } from "./file.ts";
+import { listItems } from "./list-items.ts";
 import { unknownVariableWarnings } from "./unknown-variables.ts";
 import { type Setting, variableOf } from "./value-kinds.ts";
 import { type SettingName, type SettingValues, settings } from "./schema.ts";
@@ -188,16 +189,12 @@ function firstGiven(
 }
 
 function checkValue(setting: Setting, given: Given): unknown {
-  const parsed = z.safeParse(
-    setting.schema,
-    given.value === undefined ? undefined : valueFromText(setting, given.value),
-  );
+  const read = given.value === undefined ? undefined : valueFromText(setting, given);
+  const parsed = z.safeParse(setting.schema, read);
   if (parsed.success) return parsed.data;
   const issue = parsed.error.issues[0];
-  const item =
-    typeof issue?.path[0] === "number" && Array.isArray(given.value)
-      ? given.value[issue.path[0]]
-      : given.value;
+  const item: unknown =
+    typeof issue?.path[0] === "number" && Array.isArray(read) ? read[issue.path[0]] : given.value;
   const wrong =
     issue === undefined || issue.message === "Invalid input"
       ? `is not a ${setting.kind}`
@@ -218,7 +215,7 @@ export function defaultInWords(setting: Setting): string {
 }
 
 /** Text from flags and variables as the kind wants it; what cannot be read stays as it is, for the schema to refuse. */
-function valueFromText(setting: Setting, written: unknown): unknown {
+function valueFromText(setting: Setting, { value: written, source }: Given): unknown {
   // Kubernetes Secrets, YAML block scalars and CRLF environment files leave a line end after the value.
   const value = typeof written === "string" ? written.trim() : written;
   switch (setting.kind) {
@@ -229,13 +226,7 @@ function valueFromText(setting: Setting, written: unknown): unknown {
     case "number":
       return typeof value === "string" ? numberFromText(setting, value) : value;
     case "list":
-      return (Array.isArray(value) ? value : [value]).flatMap((item: unknown) =>
-        typeof item === "string"
-          ? withoutJson(item)
-              .split(/[\s,]+/)
-              .filter((part) => part !== "")
-          : [item],
-      );
+      return listItems(setting, value, source === "file");
     case "text": {
       const word = typeof value === "string" ? value.toLowerCase() : value;
       const isChoice = typeof word === "string" && setting.schema._zod.values?.has(word) === true;
@@ -254,10 +245,6 @@ function numberFromText({ key }: Setting, text: string): number | string {
   const seconds = parseSeconds(text);
   return unit === undefined || seconds === undefined ? text.toLowerCase() : seconds / unit;
 }
-
-/** Kubernetes has lists as JSON in its ConfigMaps, which become variables as they are. */
-const withoutJson = (text: string): string =>
-  /^\[\s*("[^"\\]*"\s*(,\s*"[^"\\]*"\s*)*)?\]$/.test(text) ? text.replaceAll(/["[\]]/g, "") : text;
 
 const textOf = (flag: Flags[string]): string | undefined =>
   typeof flag === "string" && flag !== "" ? flag : undefined;
