@@ -5,6 +5,7 @@ import { parseIp } from "#core/address/address.ts";
 import {
   HOST_RESOLVERS,
   MAX_ROUTES,
+  isBootUrl,
   parseIpv4,
   parseOption,
   parseRoute,
@@ -40,6 +41,21 @@ const keyedList = (parse: (text: string) => object | string, key: string) =>
 
 const usedBy = ["daemon"] as const;
 
+/** The header's field has 128 bytes and ends with a zero. */
+const bootFile = z
+  .string()
+  .check(z.regex(/^[ -~]{1,127}$/, "is not 1 to 127 printable ASCII characters"));
+
+const bootFileOf = (client: string, meaning: string, fallback: string, schema = bootFile) =>
+  ({
+    key: `dhcp.bootFiles.${client}`,
+    kind: "text",
+    schema: z.optional(schema),
+    meaning,
+    fallback,
+    usedBy,
+  }) as const;
+
 export const dhcpSettings = {
   dhcpRoutes: {
     key: "dhcp.routes",
@@ -73,12 +89,22 @@ export const dhcpSettings = {
   dhcpBootFile: {
     key: "dhcp.bootFile",
     kind: "text",
-    // The header's field has 128 bytes and ends with a zero.
-    schema: z.optional(
-      z.string().check(z.regex(/^[ -~]{1,127}$/, "is not 1 to 127 printable ASCII characters")),
-    ),
+    schema: z.optional(bootFile),
     meaning: "File or URL for network boot (boot file name, option 67).",
     fallback: "none",
     usedBy,
   },
+  dhcpBootBios: bootFileOf("bios", "Boot file for a PC BIOS.", "dhcp.bootFile"),
+  dhcpBootUefi: bootFileOf("uefi", "Boot file for UEFI firmware.", "dhcp.bootFile"),
+  dhcpBootUefiHttp: bootFileOf(
+    "uefiHttp",
+    "URL for UEFI HTTP boot.",
+    "the file for UEFI",
+    bootFile.check(z.refine(isBootUrl, "is not an http:// or https:// URL")),
+  ),
+  dhcpBootIpxe: bootFileOf(
+    "ipxe",
+    "Script or URL for a running iPXE.",
+    "the file for its firmware",
+  ),
 } as const;

@@ -36,6 +36,8 @@ const SETTING_OF: Readonly<Record<number, string>> = {
 /** Netmask, host name, MTU, broadcast address, and the protocol's own options. */
 const COMPUTED = [1, 12, 26, 28, 50, 52, 53, 54, 55, 56, 57, 58, 59, 61, 80, 81, 82];
 
+export const isBootUrl = (file: string): boolean => /^https?:\/\//i.test(file);
+
 export function parseIpv4(text: string): Ip | undefined {
   const ip = parseIp(text);
   return ip !== undefined && ipFamily(ip) === 4 ? ip : undefined;
@@ -53,11 +55,11 @@ export function parseRoute(text: string): RouteSetting | string {
 
 /** Reads `CODE=TYPE:VALUE`, for example `252=text:http://wpad/wpad.dat`. A string says what is wrong. */
 export function parseOption(text: string): OptionSetting | string {
-  const [, digits, type = "", written = ""] = /^(\d{1,3})=(\w+):(.+)$/.exec(text) ?? [];
+  const [, digits, type = "", written = ""] = /^(\d{1,3})=(\w+):(.+)$/s.exec(text) ?? [];
   const code = Number(digits);
   const encode = ENCODERS.get(type);
   if (encode === undefined)
-    return "is not CODE=TYPE:VALUE with the type text, ip, u8, u16, u32 or hex (write blanks and commas as hex)";
+    return "is not CODE=TYPE:VALUE with the type text, ip, u8, u16, u32 or hex (text with blanks or commas needs a quoted item of a YAML list)";
   if (code < 1 || code > 254) return "has a code outside 1 to 254";
   if (code in SETTING_OF) return `sets option ${code}; use ${SETTING_OF[code]} for it`;
   if (COMPUTED.includes(code)) return `sets option ${code}, which the broker owns`;

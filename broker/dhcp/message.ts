@@ -2,12 +2,14 @@
 
 import { type Ip, type Mac, ipv4FromUint, macFromBytes } from "#core/address/address.ts";
 import type { GuestDetails } from "#core/ledger/lease.ts";
+import { bootClientOf } from "./boot.ts";
 import { type ClientFqdn, fqdnHostName } from "./client-fqdn.ts";
 import { hostName } from "./domain-names.ts";
 import type { OptionMap } from "./option-fields.ts";
 import { options, readOption } from "./options.ts";
 import { BOOT_REQUEST, ETHERNET, type Malformed, type Packet, decodePacket } from "./packet.ts";
 import { type RelayAgent, readRelayAgent } from "./relay-agent.ts";
+import type { BootClient } from "./settings.ts";
 
 /** RFC 2132 9.6. */
 export const messageTypes = {
@@ -49,6 +51,7 @@ interface Client {
   /** Option 55; undefined when absent. */
   readonly parameters?: Uint8Array;
   readonly leaseSeconds?: number;
+  readonly bootClient: readonly BootClient[];
   /** Largest reply in bytes, without IP and UDP headers. */
   readonly sizeLimit: number;
 }
@@ -185,6 +188,7 @@ function clientOf(packet: Packet, source: Ip): Client {
     mac: macFromBytes(chaddr),
     chaddr,
     source,
+    bootClient: bootClientOf(from),
     sizeLimit: sizeLimitOf(from),
   };
   const serverId = readOption(from, options.serverIdentifier);

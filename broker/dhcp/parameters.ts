@@ -2,6 +2,7 @@
 
 import { ipFromNumber } from "#core/address/address.ts";
 import { netmask, prefixLast } from "#core/address/prefix.ts";
+import { bootFileFor } from "./boot.ts";
 import { routesFor } from "./classless-routes.ts";
 import { withoutUpdates } from "./client-fqdn.ts";
 import type { DhcpRequest } from "./message.ts";
@@ -21,11 +22,14 @@ export function createParameters(
   const onRequest = sentOnRequest(settings);
   return (request, portMtu = settings.mtu) => {
     const requested = request.parameters ?? UNASKED;
-    const fields = [...always];
+    const boot = bootFileFor(request.bootClient, settings);
+    const fields = [...always, ...boot.always];
     // The bridge drops a frame that is too large for the port, and sends no ICMP error.
     const mtu = Math.min(settings.mtu, portMtu);
     if (mtu !== ETHERNET_MTU) fields.push(fieldOf(options.interfaceMtu, mtu));
-    for (const field of onRequest) if (requested.includes(field.code)) fields.push(field);
+    for (const field of [...onRequest, ...boot.onRequest])
+      if (requested.includes(field.code) && !fields.some(({ code }) => code === field.code))
+        fields.push(field);
     if (request.hostName !== undefined && requested.includes(options.hostName.code))
       fields.push(fieldOf(options.hostName, request.hostName));
     if (request.fqdn !== undefined)
@@ -47,7 +51,7 @@ function alwaysSent({ serverId, subnet, dns, routes }: DhcpSettings): OptionFiel
 }
 
 function sentOnRequest(settings: DhcpSettings): OptionField[] {
-  const { serverId, subnet, domain, search, ntp, bootServer, bootFile } = settings;
+  const { serverId, subnet, domain, search, ntp, bootServer } = settings;
   const routes = routesFor(settings.routes, subnet, serverId);
   const fields: OptionField[] = [];
   // A client that gets 121 ignores 3 and a Windows client takes whichever of 121 and 249 it likes: both say the same.
@@ -60,6 +64,5 @@ function sentOnRequest(settings: DhcpSettings): OptionField[] {
   if (ntp.length > 0) fields.push(fieldOf(options.ntpServers, ntp));
   if (search.length > 0) fields.push(fieldOf(options.domainSearch, search));
   if (bootServer !== undefined) fields.push(fieldOf(options.tftpServer, bootServer));
-  if (bootFile !== undefined) fields.push(fieldOf(options.bootFile, bootFile));
   return [...fields, ...settings.extraOptions];
 }

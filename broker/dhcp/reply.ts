@@ -2,7 +2,7 @@
 
 import { type Ip, ipv4FromUint, ipv4ToUint } from "#core/address/address.ts";
 import { messageTypes } from "./message.ts";
-import type { OptionField } from "./option-fields.ts";
+import { type OptionField, fieldSize } from "./option-fields.ts";
 import { options, readOption } from "./options.ts";
 import {
   BOOT_REPLY,
@@ -38,6 +38,12 @@ const NO_BYTES = new Uint8Array(0);
 
 const RELAY_INFORMATION = options.relayAgentInformation.code;
 
+/** Options that a client can derive from the header or from another option. */
+const REPEATED: ReadonlySet<number> = new Set([
+  options.broadcastAddress.code,
+  options.bootFile.code,
+]);
+
 /** What a client cannot do without, whatever the size limit. */
 const indispensable = new Set<number>([
   options.subnetMask.code,
@@ -59,7 +65,7 @@ const typeFields: Readonly<Record<DhcpReply["type"], OptionField>> = {
 };
 
 /**
- * The reply's bytes, at most `limit` of them. Options are left out from the back until it fits; undefined when even the
+ * The reply's bytes, at most `limit` of them. An option is left out only if it does not fit; undefined when even the
  * indispensable ones do not.
  */
 export function encodeReply(reply: DhcpReply, limit: number): Uint8Array | undefined {
@@ -94,18 +100,24 @@ function fitting(
   limit: number,
 ): readonly OptionField[] | undefined {
   if (messageSize(fields) <= limit) return fields;
-  const least = fields.filter(({ code }) => indispensable.has(code));
+  const required = fields.filter(({ code }) => indispensable.has(code));
   // RFC 3046 2.2: where the relay's information does not fit, the reply goes without it.
-  const kept =
-    messageSize(least) <= limit
-      ? [...fields]
-      : fields.filter(({ code }) => code !== RELAY_INFORMATION);
-  while (messageSize(kept) > limit) {
-    const last = kept.findLastIndex(({ code }) => !indispensable.has(code));
-    if (last < 0) return undefined;
-    kept.splice(last, 1);
+  const kept = new Set(
+    messageSize(required) <= limit
+      ? required
+      : required.filter(({ code }) => code !== RELAY_INFORMATION),
+  );
+  let room = limit - messageSize([...kept]);
+  if (room < 0) return undefined;
+  const hasRoutes = fields.some(({ code }) => code === options.classlessRoutes.code);
+  const repeats = ({ code }: OptionField): number =>
+    Number(REPEATED.has(code) || (hasRoutes && code === options.microsoftClasslessRoutes.code));
+  for (const field of fields.toSorted((one, other) => repeats(one) - repeats(other))) {
+    if (indispensable.has(field.code) || fieldSize(field) > room) continue;
+    kept.add(field);
+    room -= fieldSize(field);
   }
-  return kept;
+  return fields.filter((field) => kept.has(field));
 }
 
 /** By default the server itself, as the Go version has it: some firmware boots from whoever stands there. */

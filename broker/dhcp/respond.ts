@@ -3,6 +3,7 @@
 import { type Ip, ip as address } from "#core/address/address.ts";
 import type { BindMode } from "#core/decide/sender.ts";
 import { containsIp } from "#core/address/prefix.ts";
+import { bootFileFor } from "./boot.ts";
 import type { DhcpRequest } from "./message.ts";
 import type { OptionField } from "./option-fields.ts";
 import { fieldOf, options } from "./options.ts";
@@ -61,21 +62,34 @@ const MAX_REASON = 200;
 
 /** `random` gives numbers from 0 to 1, 1 excluded. */
 export function createResponder(settings: DhcpSettings, random: () => number): Responder {
-  const told = (subnet: GuestSubnet) => ({
+  const told = (subnet: GuestSubnet, routes = settings.routes) => ({
     ...subnet,
-    parameters: createParameters({ ...settings, ...subnet }),
+    parameters: createParameters({ ...settings, ...subnet, routes }),
   });
-  const boot = { server: settings.bootServer, file: new TextEncoder().encode(settings.bootFile) };
+  const bootOf = ({ bootClient }: DhcpRequest) => ({
+    server: settings.bootServer,
+    file: bootFileFor(bootClient, settings).name,
+  });
   const first = told(settings);
-  const others = settings.others.map(told);
-  const subnetOf = (ip: Ip) => others.find(({ subnet }) => containsIp(subnet, ip)) ?? first;
+  const others = settings.others.map((subnet) => told(subnet));
+  const subnetOf = (ip: Ip) => {
+    const found = others.find(({ subnet }) => containsIp(subnet, ip)) ?? first;
+    // A router VM must not get the routes that lead through itself.
+    const routes = settings.routes.filter(({ router }) => router !== ip);
+    return routes.length === settings.routes.length ? found : told(found, routes);
+  };
   return {
     actionFor: (request) => actionFor(request, settings),
     offered: (request, ip, portMtu) => {
       const lease = leaseFields(leaseSeconds(request, settings), 0);
       const { serverId, parameters } = subnetOf(ip);
       const fields = replyFields(request, serverId, [...lease, ...parameters(request, portMtu)]);
-      const reply: DhcpReply = { ...headOf(request, fields), boot, type: "offer", yiaddr: ip };
+      const reply: DhcpReply = {
+        ...headOf(request, fields),
+        boot: bootOf(request),
+        type: "offer",
+        yiaddr: ip,
+      };
       return { reply, destination: destinationOf(request, ip) };
     },
     bound: (request, ip, seconds, portMtu) => {
@@ -92,7 +106,7 @@ export function createResponder(settings: DhcpSettings, random: () => number): R
       const ciaddr = renewing ? request.ciaddr : UNSPECIFIED;
       const reply: DhcpReply = {
         ...headOf(request, fields),
-        boot,
+        boot: bootOf(request),
         type: "ack",
         ciaddr,
         yiaddr: ip,
@@ -112,7 +126,13 @@ export function createResponder(settings: DhcpSettings, random: () => number): R
       const { serverId, parameters } = subnetOf(ciaddr);
       const fields = replyFields(request, serverId, parameters(request, portMtu));
       return {
-        reply: { ...headOf(request, fields), boot, type: "ack", ciaddr, yiaddr: UNSPECIFIED },
+        reply: {
+          ...headOf(request, fields),
+          boot: bootOf(request),
+          type: "ack",
+          ciaddr,
+          yiaddr: UNSPECIFIED,
+        },
         destination: destinationOf(request, ciaddr),
       };
     },

@@ -14,6 +14,8 @@ export interface GuestSubnet {
   readonly subnet: Prefix;
 }
 
+export type BootClient = "bios" | "uefi" | "uefiHttp" | "ipxe";
+
 export interface DhcpSettings extends GuestSubnet {
   /** Those beside the first. A guest learns gateway and netmask of the one that its address is of. */
   readonly others: readonly GuestSubnet[];
@@ -35,6 +37,8 @@ export interface DhcpSettings extends GuestSubnet {
   /** For network boot. Without a server, clients boot from the gateway. */
   readonly bootServer?: Ip | undefined;
   readonly bootFile?: string | undefined;
+  /** These come before `bootFile`. */
+  readonly bootFiles: { readonly [Client in BootClient]?: string | undefined };
   /** RFC 4039: a DISCOVER that asks for it is answered with an ACK. */
   readonly rapidCommit: boolean;
   /** Whether requests with a relay's address are answered. */
@@ -78,6 +82,7 @@ export function dhcpSettings(
     mtu: ETHERNET_MTU,
     routes: [],
     extraOptions: [],
+    bootFiles: {},
     rapidCommit: true,
     allowRelay: false,
     authoritative: true,

@@ -32,8 +32,15 @@ export function followDhcpSettings(options: DhcpSettingsOptions): FollowedDhcpSe
   const usesHost = (): boolean => served.recorded.dnsServers.includes(HOST_RESOLVERS);
   let resolvers: readonly Ip[] = [];
   let timer: NodeJS.Timeout | undefined;
-  const current = (): DhcpSettings =>
-    dhcpSettingsOf(served.recorded, served.config, mtu.value, resolvers);
+  const current = (): DhcpSettings => ({
+    ...dhcpSettingsOf(served.recorded, served.config, mtu.value, resolvers),
+    bootFiles: {
+      bios: served.config.dhcpBootBios,
+      uefi: served.config.dhcpBootUefi,
+      uefiHttp: served.config.dhcpBootUefiHttp,
+      ipxe: served.config.dhcpBootIpxe,
+    },
+  });
 
   /** The last known resolvers stay while the host has none, as during a restart of its network. */
   function update(isChanged: boolean): void {
