@@ -25,6 +25,10 @@ export const LIVE_SETTINGS: readonly SettingName[] = [
   "dhcpOptions",
   "dhcpBootServer",
   "dhcpBootFile",
+  "dhcpBootBios",
+  "dhcpBootUefi",
+  "dhcpBootUefiHttp",
+  "dhcpBootIpxe",
 ];
 
 /** Every setting with its name. */
