@@ -11,8 +11,8 @@ import { seeAddress } from "#cluster/moves/move-view.ts";
 import { type ReservedName, readReserved, reservedKey } from "#cluster/moves/reserved-names.ts";
 import { settle } from "#cluster/settle.ts";
 import type { Entry } from "#cluster/store.ts";
-import { type Feed, followKeys } from "./feed.ts";
 import type { Joined } from "./joined.ts";
+import type { StoreLink } from "./store-link.ts";
 
 const ABOUT = "cluster-reservations";
 const MAX_REPORTS = 8;
@@ -22,6 +22,7 @@ export interface NamesOptions {
   /** Whether the node serves the address, and no other node claims it. */
   readonly isOwn: (ip: Ip) => boolean;
   readonly joined: () => Joined | undefined;
+  readonly storeLink: StoreLink;
   readonly health: Pick<Health, "warn">;
 }
 
@@ -58,7 +59,6 @@ export async function writeName(
 }
 
 export interface ClusterNames extends Keeper {
-  feed(central: CentralStore): Feed;
   /** The last known names that have no reservation on this node. They stay while the store is down. */
   elsewhere(): IteratorObject<ReservedName>;
   addressOf(name: string): Ip | undefined;
@@ -102,22 +102,19 @@ export function keepClusterNames(options: NamesOptions): ClusterNames {
     trouble: () => undefined,
     look,
   });
+  options.storeLink.follow({
+    prefixes: (keys) => [keys.reserved()],
+    parse({ key, value, revision }, keys) {
+      const read = readReserved(value);
+      return read && key === reservedKey(keys, read.name) ? { ...read, revision } : undefined;
+    },
+    take(values) {
+      known = new Map(values.values().map((one) => [one.name, one]));
+      keeper.touch();
+    },
+  });
   return {
     ...keeper,
-    feed: (central) =>
-      followKeys(central, {
-        prefix: central.keys.reserved(),
-        parse({ key, value, revision }) {
-          const read = readReserved(value);
-          return read && key === reservedKey(central.keys, read.name)
-            ? { ...read, revision }
-            : undefined;
-        },
-        take(values) {
-          known = new Map(values.values().map((one) => [one.name, one]));
-          keeper.touch();
-        },
-      }),
     elsewhere: () => Iterator.from(known?.values() ?? []).filter(isElsewhere),
     addressOf(name) {
       const found = known?.get(name);

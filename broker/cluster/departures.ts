@@ -1,13 +1,9 @@
-// Task: notes the VMs whose port has just gone, and lists them in the store, so that the node of a migrated VM finds its address.
+// Notes the VMs whose port has just gone, and lists them in the store, so that the node of a migrated VM finds its address.
 
 import type { Ip, Mac } from "#core/address/address.ts";
-import { BrokerError } from "#core/errors.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
-import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import { MAX_DEPARTURES, readDepartures, writeDepartures } from "#cluster/moves/departures.ts";
-import { settle } from "#cluster/settle.ts";
-import type { Session } from "#cluster/store.ts";
-import type { Joined } from "./joined.ts";
+import type { StoreLink } from "./store-link.ts";
 
 /** For so long after the store has heard of it, a VM has just left. */
 const JUST_LEFT: Millis = 30 * SECOND;
@@ -18,7 +14,7 @@ const SLACK: Millis = 5 * SECOND;
 
 export interface DepartureOptions {
   readonly node: string;
-  readonly joined: () => Joined | undefined;
+  readonly storeLink: Pick<StoreLink, "publish">;
   readonly isPresent: (mac: Mac) => boolean;
   /** The address of the MAC's DHCP lease, if it can move. */
   readonly addressOf: (mac: Mac) => Ip | undefined;
@@ -28,7 +24,7 @@ export interface DepartureOptions {
   readonly now: () => Millis;
 }
 
-export interface DepartureList extends Keeper {
+export interface DepartureList {
   /** The MAC's port or lease may have changed. */
   note(mac: Mac): void;
   hasJustLeft(mac: Mac): boolean;
@@ -42,65 +38,39 @@ export function listDepartures(options: DepartureOptions): DepartureList {
     if (ip !== undefined) running.set(mac, ip);
   }
   const left = new Map<Mac, { readonly ip: Ip; until: Millis }>();
-  let written: { readonly joined: Joined; readonly text: string | undefined } | undefined;
-  /** The key's own session. A broker that stops leaves it open, so that the list outlives a short restart. */
-  let session: Session | undefined;
-  let isRecalled = false;
+  /** The entries of the last list for the store; undefined before the first. */
+  let listed: readonly { until: Millis }[] | undefined;
 
-  /** Takes over the list of a broker that stopped a moment ago. */
-  async function recall({ central: { store, keys } }: Joined): Promise<void> {
-    const [entry] = await store.get([keys.departures(options.node)]);
-    for (const [mac, ip] of readDepartures(entry?.value ?? "") ?? [])
-      if (!isPresent(mac)) left.set(mac, { ip, until: now() + JUST_LEFT });
-    isRecalled = true;
-  }
-
-  async function renew(next: Session | undefined): Promise<void> {
-    const before = session;
-    session = next;
-    // A session that cannot be closed expires.
-    await before?.close().catch(() => undefined);
-  }
-
-  async function publish(joined: Joined): Promise<void> {
-    const { central, member } = joined;
-    const listed = [...left];
-    const vms = new Map(listed.map(([mac, { ip }]) => [mac, ip]));
-    const text = vms.size === 0 ? undefined : writeDepartures(vms);
-    if (text === written?.text && (text === undefined || written?.joined === joined)) return;
-    const key = central.keys.departures(options.node);
-    if (text !== undefined && (session?.ended.aborted !== false || written?.joined !== joined))
-      await renew(await central.store.session(JUST_LEFT / SECOND));
-    const change = text === undefined || !session ? { key } : { key, value: text, session };
-    const { made } = await settle(central.store, [member.fence], [change]);
-    if (!made) throw new BrokerError("stale-call", "the node's session changed");
-    written = { joined, text };
-    if (text === undefined) await renew(undefined);
-    for (const [, one] of listed) one.until = Math.min(one.until, now() + JUST_LEFT);
-  }
-
-  const keeper = createKeeper({
+  const publisher = options.storeLink.publish({
     name: "departures",
-    // The control loop reports a failing store, and the keeper tries again.
-    trouble: () => undefined,
-    async look() {
+    lifetime: async () => JUST_LEFT / SECOND,
+    async keys({ central }) {
+      const key = central.keys.departures(options.node);
+      if (listed === undefined) {
+        // Takes over the list of a broker that stopped a moment ago.
+        const [entry] = await central.store.get([key]);
+        for (const [mac, ip] of readDepartures(entry?.value ?? "") ?? [])
+          if (!isPresent(mac)) left.set(mac, { ip, until: now() + JUST_LEFT });
+      }
       for (const [mac, { until }] of left) if (until <= now()) left.delete(mac);
-      const joined = options.joined();
-      if (joined !== undefined && !isRecalled) await recall(joined);
-      if (joined !== undefined) await publish(joined);
+      listed = [...left.values()];
+      const vms = new Map(left.entries().map(([mac, { ip }]) => [mac, ip]));
+      return [vms.size === 0 ? { key } : { key, value: writeDepartures(vms) }];
+    },
+    published() {
+      for (const one of listed ?? []) one.until = Math.min(one.until, now() + JUST_LEFT);
       if (left.size === 0) return undefined;
       return Math.min(...left.values().map(({ until }) => until)) - now() + SLACK;
     },
   });
   return {
-    ...keeper,
     hasJustLeft: (mac) => now() < (left.get(mac)?.until ?? 0),
     note(mac) {
       const before = running.get(mac);
       const ip = isPresent(mac) ? addressOf(mac) : undefined;
       if (ip !== undefined) {
         running.set(mac, ip);
-        if (left.delete(mac)) keeper.touch();
+        if (left.delete(mac)) publisher.touch();
       }
       if (ip !== undefined || before === undefined) return;
       running.delete(mac);
@@ -109,7 +79,7 @@ export function listDepartures(options: DepartureOptions): DepartureList {
       left.set(mac, { ip: before, until: now() + UNHEARD });
       const [oldest] = left.keys();
       if (left.size > MAX_DEPARTURES && oldest !== undefined) left.delete(oldest);
-      keeper.touch();
+      publisher.touch();
     },
   };
 }

@@ -31,6 +31,7 @@ import { type Membership, createMembership } from "./membership.ts";
 import { copyProblems } from "./problem-copy.ts";
 import { RESTORED, openSelfFence } from "./self-fence.ts";
 import { type SetupSource, copySetup } from "./setup-copy.ts";
+import { StoreLink } from "./store-link.ts";
 import { type Moving, type MovingNode, wireMoves } from "./wire-moves.ts";
 
 export interface ClusterNode extends MovingNode {
@@ -96,7 +97,9 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
   let { conflict } = promised;
   const disputed = promised.disputed?.flatMap((block) => parsePrefix(block) ?? []) ?? [];
   if (conflict !== undefined) health.warn(CONFLICT, `${stopped(disputed)}: ${conflict}`);
-  const moving = wireMoves(host, { mirror, selfFence, joined: () => membership.joined() });
+  const joined: Membership["joined"] = () => membership.joined();
+  const storeLink = new StoreLink(joined);
+  const moving = wireMoves(host, { mirror, selfFence, joined, storeLink });
   const { message: awaitsOldSession } = twinError(own);
   health.awaited = () => [awaitsOldSession, RESTORED].find((why) => why === selfFence.closed());
   const closed: Closed = (mac, isRepeat) => {
@@ -109,7 +112,7 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
     () => health.problems(),
     () => membership.touch(),
   );
-  const setup = copySetup(host, () => membership.joined());
+  copySetup(host, storeLink);
   const membership: Membership = createMembership({
     ...own,
     machine,
@@ -118,7 +121,8 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
     address: ownAddress,
     further: () => furtherOf(host.served.recorded, host.pool),
     mirror,
-    ...moving.loops,
+    storeLink,
+    moves: moving.moves,
     peers: host.peers,
     holdsName: !isCloud(recorded.platform),
     about: () => ({
@@ -166,7 +170,7 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
     },
     joined({ epoch }) {
       telemetry.log.info({ node, epoch }, "registered in the cluster");
-      for (const task of [setup, ...moving.tasks]) task.touch();
+      for (const task of moving.tasks) task.touch();
     },
     trouble(error) {
       if (error === undefined) return health.clear(ABOUT);
@@ -182,7 +186,7 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
     ...membership,
     moving,
     run: (signal) =>
-      runTasks([membership, problems, setup, ...moving.tasks], signal).catch((thrown: unknown) =>
+      runTasks([membership, problems, ...moving.tasks], signal).catch((thrown: unknown) =>
         Promise.reject(asError(asError(thrown).cause)),
       ),
     closed,

@@ -8,14 +8,11 @@ import type { CentralStore } from "#cluster/central-store.ts";
 import { addressTexts } from "#cluster/read-addresses.ts";
 import type { Member } from "#cluster/registration.ts";
 import type { StoreUsage } from "#cluster/store-usage.ts";
-import { type ChangeFollower, followChanges } from "./follow-changes.ts";
-import type { Feed } from "./feed.ts";
 import { MemberReconciler, type ReconcilerOptions } from "./member-reconciler.ts";
 import type { Moves } from "./moves.ts";
-import { createNameHold } from "./name-hold.ts";
 import { oneAtATime } from "./one-at-a-time.ts";
-import { type PeerFeedOptions, createPeerFeed } from "./peer-feed.ts";
 import { sweepPage } from "./stale-records.ts";
+import type { Connected, StoreLink } from "./store-link.ts";
 
 /** Lease changes within this time share a write. */
 const SETTLE: Millis = SECOND;
@@ -31,12 +28,7 @@ const SWEEP_AGAIN: Millis = 24 * HOUR;
 
 export interface LoopOptions extends ReconcilerOptions {
   readonly moves: Pick<Moves, "look">;
-  /** Further tasks for each connection. */
-  readonly feeds?: (central: CentralStore) => readonly Feed[];
-  /** Absent where a cloud routes the blocks. */
-  readonly peers?: PeerFeedOptions | undefined;
-  /** False in a cloud, where a recreated instance takes its name at once. */
-  readonly holdsName?: boolean;
+  readonly storeLink: StoreLink;
   /** From 0 to 1. */
   readonly random: () => number;
   /** Receives how full the store is. */
@@ -49,7 +41,6 @@ export interface Loops {
   readonly tasks: readonly Task[];
   readonly reconcileSoon: () => void;
   readonly copySoon: () => void;
-  readonly addressesChanged: () => void;
 }
 
 export function createLoops(
@@ -106,10 +97,9 @@ export function createLoops(
       });
       if (reconciler.joined !== before) {
         recopy();
-        peers?.touch();
-        hold?.touch();
+        link.resume();
       }
-      changes.refresh();
+      link.refresh();
       return due;
     },
   });
@@ -142,39 +132,25 @@ export function createLoops(
 
   const sweep = createSweep(central, reconciler, options.random);
 
-  const member = (): Member | undefined => reconciler.joined?.member;
-  const hold = options.holdsName === true ? createNameHold(central, member, options) : undefined;
-  const peers =
-    options.peers &&
-    createPeerFeed({ central, member, resubscribe: () => changes.refresh() }, options.peers);
-
-  const feeds = [...(peers === undefined ? [] : [peers]), ...(options.feeds?.(central) ?? [])];
-
-  const changes: ChangeFollower = followChanges(central, {
-    interest() {
-      const { node, subnet, further } = reconciler.holdings();
-      const texts = new Set([subnet, ...further].flatMap(addressTexts));
-      return {
-        keys: reconciler.watched(keys),
-        prefixes: [keys.moves(), keys.disputes(node), ...feeds.flatMap((feed) => feed.prefixes())],
-        deletedUnder: [...texts].map((text) => keys.pool() + text),
-      };
+  const link: Connected = options.storeLink.connect(central, [
+    {
+      interest: () => ({ keys: reconciler.watched(keys), prefixes: [keys.disputes(options.node)] }),
+      changed: reconcileSoon,
     },
-    changed(key) {
-      for (const feed of feeds) feed.changed(key);
-      if (key.startsWith(keys.moves())) return moveSoon();
-      if (key.startsWith(keys.disputes(options.node)) || reconciler.watched(keys).includes(key))
-        return reconcileSoon();
-      if (!key.startsWith(keys.pool())) return;
-      const ip = keys.addressIn(key);
-      if (ip !== undefined && options.mirror.expects(ip)) recopy();
+    { interest: () => ({ prefixes: [keys.moves()] }), changed: moveSoon },
+    {
+      interest() {
+        const { subnet, further } = reconciler.holdings();
+        const texts = [subnet, ...further].flatMap(addressTexts);
+        return { deletedUnder: [...new Set(texts)].map((text) => keys.pool() + text) };
+      },
+      changed(key) {
+        if (key === undefined) return recopy();
+        const ip = keys.addressIn(key);
+        if (ip !== undefined && options.mirror.expects(ip)) recopy();
+      },
     },
-    missed() {
-      for (const feed of feeds) feed.reload();
-      reconcileSoon();
-      recopy();
-    },
-  });
+  ]);
 
   const usage = createKeeper({
     name: "store usage",
@@ -190,10 +166,7 @@ export function createLoops(
   return {
     reconcileSoon,
     copySoon: () => copy.touch(),
-    addressesChanged: () => peers?.touch(),
-    tasks: [control, copy, mover, sweep, changes, usage, ...feeds, hold].filter(
-      (task) => task !== undefined,
-    ),
+    tasks: [control, copy, mover, sweep, usage, ...link.tasks],
   };
 }
 

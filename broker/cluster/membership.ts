@@ -9,6 +9,8 @@ import { closeOnStop } from "#cluster/close-on-stop.ts";
 import { type LoopOptions, type Loops, createLoops } from "./member-loops.ts";
 import type { Joined } from "./joined.ts";
 import { MemberReconciler } from "./member-reconciler.ts";
+import { nameHold } from "./name-hold.ts";
+import { type PeerFeedOptions, feedPeers } from "./peer-feed.ts";
 
 /** The least and the random part of the wait for a new connection. It is short, because a new cluster waits only seconds for us. */
 const RECONNECT: readonly [Millis, Millis] = [SECOND / 4, SECOND];
@@ -30,6 +32,10 @@ export const reconnectWait = (
 export interface MembershipOptions extends LoopOptions {
   /** Opened when the task runs: a node with a store that is away starts like any other. */
   readonly open: () => Promise<CentralStore>;
+  /** Absent where a cloud routes the blocks. */
+  readonly peers?: PeerFeedOptions | undefined;
+  /** False in a cloud, where a recreated instance takes its name at once. */
+  readonly holdsName?: boolean;
 }
 
 /** What the node is in its cluster now, or why it is no member. */
@@ -65,6 +71,10 @@ export function createMembership(options: MembershipOptions): Membership {
   );
   const joined = (): Joined | undefined =>
     reconciler.joined?.ended.aborted === false ? reconciler.joined : undefined;
+  const { storeLink } = options;
+  if (options.holdsName === true) storeLink.publish(nameHold(options));
+  const epochNow = (): number | undefined => reconciler.joined?.member.epoch;
+  const peers = options.peers && feedPeers(storeLink, epochNow, options.peers);
 
   async function connect(signal: AbortSignal): Promise<void> {
     const central = await options.open();
@@ -89,7 +99,7 @@ export function createMembership(options: MembershipOptions): Membership {
       return epoch === undefined ? { reason } : { epoch };
     },
     touch: () => loops?.copySoon(),
-    addressesChanged: () => loops?.addressesChanged(),
+    addressesChanged: () => peers?.touch(),
     async run(signal) {
       let before: BrokerError | undefined;
       while (!signal.aborted && reconciler.final === undefined) {

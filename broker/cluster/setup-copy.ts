@@ -1,17 +1,14 @@
-// Task: keeps the node's settings, guards and reservations in the store, for the machine that may replace it.
+// Keeps the node's settings, guards and reservations in the store, for the machine that may replace it.
 
-import { BrokerError } from "#core/errors.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import type { Change } from "#core/ledger/record.ts";
 import { MINUTE, SECOND } from "#core/time.ts";
-import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import type { Health } from "#broker/telemetry/health.ts";
-import { settle } from "#cluster/settle.ts";
 import { setupChanges, setupText } from "#cluster/takeover/stored-setup.ts";
 import type { Config } from "#config/load.ts";
 import { RECORD_PARTS, readNodeSetup } from "#config/node-parts.ts";
 import type { PoolFile } from "#state/pool-file.ts";
-import type { Joined } from "./joined.ts";
+import type { StoreLink } from "./store-link.ts";
 
 const ABOUT = "setup-copy";
 
@@ -33,13 +30,8 @@ const isCopied = (change: Change): boolean =>
     ? RECORD_PARTS[change.record.kind] === "copied"
     : change.key.startsWith("cursor reserved:");
 
-/** Touch it after each registration. It writes only what differs from its last write. */
-export function copySetup(
-  { served, services, health }: SetupSource,
-  joined: () => Joined | undefined,
-): Keeper {
-  let written: { readonly member: Joined["member"]; readonly text: string } | undefined;
-  const keeper = createKeeper({
+export function copySetup({ served, services, health }: SetupSource, storeLink: StoreLink): void {
+  const publisher = storeLink.publish({
     name: "setup copy",
     period: MINUTE,
     settle: SECOND / 10,
@@ -54,10 +46,8 @@ export function copySetup(
       });
     },
     recovered: () => health.clear(ABOUT),
-    async look() {
-      const current = joined();
-      if (current === undefined) return;
-      const [{ central, member }, { config, recorded }] = [current, served];
+    async keys({ central, member }) {
+      const { config, recorded } = served;
       const text = setupText({
         epoch: member.epoch,
         ...(await readNodeSetup(config, recorded)),
@@ -65,16 +55,11 @@ export function copySetup(
         subnetSize: recorded.ips?.length,
         blocks: recorded.blocks.map((block) => ({ ...block })),
       });
-      if (written?.member === member && written.text === text) return;
-      const changes = setupChanges(central.keys, recorded.nodeName, text);
-      const { made } = await settle(central.store, [member.fence], changes);
-      if (!made) throw new BrokerError("stale-call", "the node's session changed");
-      written = { member, text };
+      return setupChanges(central.keys, recorded.nodeName, text);
     },
   });
-  served.onChange(() => keeper.touch());
+  served.onChange(() => publisher.touch());
   services.onCommit((changes) => {
-    if (changes.some(isCopied)) keeper.touch();
+    if (changes.some(isCopied)) publisher.touch();
   });
-  return keeper;
 }

@@ -11,7 +11,6 @@ import { capabilitiesOf, isCloud } from "#core/platforms.ts";
 import type { Clock, Elsewhere, LinkWitness } from "#core/ports.ts";
 import { isOfPool } from "#core/space/pool.ts";
 import { HOUR } from "#core/time.ts";
-import type { CentralStore } from "#cluster/central-store.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import { readDepartures } from "#cluster/moves/departures.ts";
 import { readPeer } from "#cluster/peers.ts";
@@ -26,17 +25,16 @@ import type { MovesLedger } from "./address-steps.ts";
 import { keepClusterNames } from "./cluster-names.ts";
 import type { ClusterReservations } from "./cluster-reservations.ts";
 import { type DepartureList, listDepartures } from "./departures.ts";
-import { type Feed, followKeys } from "./feed.ts";
 import { addressFetcher } from "./fetch-address.ts";
 import { createFollower } from "./follow-guests.ts";
 import type { Joined } from "./joined.ts";
 import type { LeaseMirror } from "./lease-mirror.ts";
-import type { LoopOptions } from "./member-loops.ts";
 import type { MovePorts } from "./move-ports.ts";
 import { type Moves, createMoves } from "./moves.ts";
 import { ownInCloud } from "./own-in-cloud.ts";
 import type { PeerFeedOptions } from "./peer-feed.ts";
 import type { SelfFence } from "./self-fence.ts";
+import type { StoreLink } from "./store-link.ts";
 import { watchStrandedVms } from "./stranded-vms.ts";
 
 const [MOVED, LATE, MISSING, NOT_FETCHED] = [
@@ -70,10 +68,11 @@ interface Parts {
   readonly mirror: LeaseMirror;
   readonly selfFence: SelfFence;
   readonly joined: () => Joined | undefined;
+  readonly storeLink: StoreLink;
 }
 
 export interface Moving extends Elsewhere {
-  readonly loops: Pick<LoopOptions, "moves" | "feeds">;
+  readonly moves: Moves;
   readonly tasks: readonly Keeper[];
   readonly reservations: ClusterReservations;
   /** Whether the VM's address is on its way here. */
@@ -84,19 +83,19 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
   const { config, recorded, pool, ports, health, telemetry } = host;
   const { ledger } = host.services;
   const { nodeName: node } = recorded;
-  const { joined } = parts;
+  const { joined, storeLink } = parts;
   const now = (): number => performance.now();
   const isOwn = (ip: Ip): boolean => isOfPool(pool, ip) && !ledger.isWithheld(ip);
   const immovable = whyImmovable(recorded);
   const departures = listDepartures({
     node,
-    joined,
+    storeLink,
     now,
     isPresent: (mac) => ports.isPresent(mac),
     ranJustBefore: ports.ranJustBefore(),
     addressOf: (mac) => ledger.heldByGuest(mac)[0]?.ip,
   });
-  const names = keepClusterNames({ ledger, isOwn, joined, health });
+  const names = keepClusterNames({ ledger, isOwn, joined, storeLink, health });
   const moves = ownMoves(host, parts, departures, () => {
     names.touch();
     for (const [ip] of failures) if (isOwn(ip)) failures.delete(ip);
@@ -152,19 +151,16 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
     for (const [ip, { vm: name }] of failures)
       if (ledger.reservations.of({ kind: "vm", name }) !== undefined) failures.delete(ip);
   });
-  const othersLeft = (central: CentralStore): Feed =>
-    followKeys(central, {
-      prefix: central.keys.departures(),
-      parse: ({ key, value }) =>
-        key === central.keys.departures(node) ? undefined : readDepartures(value),
+  if (config.follow)
+    storeLink.follow({
+      prefixes: (keys) => [keys.departures()],
+      parse: ({ key, value }, keys) =>
+        key === keys.departures(node) ? undefined : readDepartures(value),
       take: (values) => follower.take(values.values()),
     });
   return {
-    loops: {
-      moves,
-      feeds: (central) => [names.feed(central), ...(config.follow ? [othersLeft(central)] : [])],
-    },
-    tasks: [departures, names, follower, stranded],
+    moves,
+    tasks: [names, follower, stranded],
     reservations: { node, names, fetch, immovable, joined },
     awaits: (mac) => follower.awaits(mac) || comingFor(mac) !== undefined,
     bring: (vm) => follower.bring(vm),

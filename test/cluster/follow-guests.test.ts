@@ -9,6 +9,8 @@ import { HOUR, SECOND } from "#core/time.ts";
 import { listDepartures } from "#broker/cluster/departures.ts";
 import { addressFetcher } from "#broker/cluster/fetch-address.ts";
 import { type FollowOptions, createFollower } from "#broker/cluster/follow-guests.ts";
+import { createPublisher } from "#broker/cluster/publisher.ts";
+import type { Keeper } from "#broker/keeper.ts";
 import { poolOf } from "#broker/setup/node-pool.ts";
 import { seeAddress } from "#cluster/moves/move-view.ts";
 import { moveBetween } from "#cluster/moves/new-move.ts";
@@ -174,10 +176,11 @@ test("a VM has just left for 30 s after the store was told, and not once it is b
   const signal = new AbortController().signal;
   const joined = { central: world, member, ended: signal };
   let [isPresent, now] = [true, 0];
+  let publisher: Keeper;
   const startList = () =>
     listDepartures({
       node: ONE,
-      joined: () => joined,
+      storeLink: { publish: (keys) => (publisher = createPublisher(keys, () => joined)) },
       isPresent: () => isPresent,
       addressOf: () => ADDRESS,
       now: () => now,
@@ -186,7 +189,7 @@ test("a VM has just left for 30 s after the store was told, and not once it is b
   const listed = async (present: boolean) => {
     isPresent = present;
     list.note(GUEST);
-    await list.begin(signal);
+    await publisher.begin(signal);
     const [entry] = await world.store.get([world.keys.departures(ONE)]);
     return [list.hasJustLeft(GUEST), entry?.value.includes(GUEST) ?? false];
   };

@@ -5,7 +5,8 @@ import { expect, test } from "vitest";
 import { parsePrefix } from "#core/address/prefix.ts";
 import { Ledger } from "#core/ledger/ledger.ts";
 import { LeaseMirror } from "#broker/cluster/lease-mirror.ts";
-import { createMembership } from "#broker/cluster/membership.ts";
+import { type Membership, createMembership } from "#broker/cluster/membership.ts";
+import { StoreLink } from "#broker/cluster/store-link.ts";
 import { shownAddress } from "#cluster/open-store.ts";
 import { CONFIG, testCluster } from "#test/kit/central-store.ts";
 import { openFence } from "#test/kit/open-fence.ts";
@@ -21,7 +22,8 @@ test.each([
   const ledger = new Ledger();
   const subnet = parsePrefix("10.1.7.0/24") ?? expect.unreachable("a prefix");
   const settled = Promise.withResolvers<void>();
-  const membership = createMembership({
+  const membership: Membership = createMembership({
+    storeLink: new StoreLink(() => membership.joined()),
     open: () => cluster.another(),
     node: "one",
     subnet,

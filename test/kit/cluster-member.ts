@@ -7,8 +7,13 @@ import type { ContainerLease } from "#core/ledger/lease.ts";
 import { Ledger } from "#core/ledger/ledger.ts";
 import { putLease } from "#core/ledger/record.ts";
 import { LeaseMirror } from "#broker/cluster/lease-mirror.ts";
-import { type MembershipOptions, createMembership } from "#broker/cluster/membership.ts";
+import {
+  type Membership,
+  type MembershipOptions,
+  createMembership,
+} from "#broker/cluster/membership.ts";
 import type { SelfFence } from "#broker/cluster/self-fence.ts";
+import { StoreLink } from "#broker/cluster/store-link.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import type { NodeRecord } from "#cluster/records.ts";
 import type { Member } from "#cluster/registration.ts";
@@ -61,7 +66,8 @@ export function startMember(
   });
   const joined: Member[] = [];
   const troubles: string[] = [];
-  const membership = createMembership({
+  const membership: Membership = createMembership({
+    storeLink: new StoreLink(() => membership.joined()),
     open,
     node,
     subnet,
