@@ -26,10 +26,11 @@ export async function claimBlock(context: Context, command: Command, pool: strin
   const made = await context.terminal.progress(`claiming from ${pool}`, () =>
     client.create({ kind: claims, namespace }, claim),
   );
-  await showAnswer(
-    context,
-    command,
-    forPrograms(made),
-    () => `claim ${made.metadata.name} has ${blockOf(made) ?? "no block yet"} from ${pool}\n`,
+  const block = blockOf(made);
+  // Scripts take the block from the first word.
+  await showAnswer(context, command, forPrograms(made), () =>
+    context.terminal.screen === undefined
+      ? `${block ?? "nothing yet"} of ${pool} is claim ${made.metadata.name}\n`
+      : `claim ${made.metadata.name} has ${block ?? "no block yet"} from ${pool}\n`,
   );
 }

@@ -107,10 +107,10 @@ test("claim answers with the block, release gives it back; each refusal has its 
   await run(`apply -f ${await manifest(pool(false))}`);
   expect(await run("claim main --length 25 --name a")).toMatchObject({
     code: 0,
-    out: "claim a has 10.0.0.0/25 from main\n",
+    out: "10.0.0.0/25 of main is claim a\n",
   });
   expect((await run("claim main --address 10.0.0.200")).out).toMatch(
-    /^claim main-\w+ has 10\.0\.0\.200\/32 from main\n$/,
+    /^10\.0\.0\.200\/32 of main is claim main-\w+\n$/,
   );
   expect(await run("claim main --length 25")).toMatchObject({ code: 1 });
   expect(await run("claim main --length 26 --name a")).toMatchObject({ code: 5 });
@@ -121,7 +121,7 @@ test("claim answers with the block, release gives it back; each refusal has its 
     out: "ipclaim/a released: 10.0.0.0/25\n",
     err: expect.stringContaining("ipclaim/nobody: "),
   });
-  expect((await run("claim main --length 25")).out).toMatch(/ has 10\.0\.0\.0\/25 /);
+  expect((await run("claim main --length 25")).out).toMatch(/^10\.0\.0\.0\/25 /);
 });
 
 test("a claim whose answer was lost is made once, and a release that was made is no error", async () => {
@@ -129,7 +129,7 @@ test("a claim whose answer was lost is made once, and a release that was made is
   const { url } = server.operator;
   socket = undo.use(await socketDoor(url, "POST")).path;
   expect((await run("claim main --length 26")).out).toMatch(
-    /^claim main-\w+ has 10\.0\.0\.0\/26 from main/,
+    /^10\.0\.0\.0\/26 of main is claim main-\w+/,
   );
   const claims = server.left().filter((name) => name.startsWith("claims/"));
   expect(claims).toHaveLength(1);
