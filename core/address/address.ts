@@ -68,10 +68,13 @@ export function ipv4FromUint(value: number): Ip {
   return text as Ip;
 }
 
-/** Reads `02:ab:00:00:00:03`, `02-AB-00-00-00-03`, `02ab.0000.0003` or `02ab00000003`; `undefined` for anything else. */
+/** Reads `02:ab:00:00:00:03`, `2:ab:0:0:0:3`, `02-AB-00-00-00-03`, `02ab.0000.0003` or `02ab00000003`; `undefined` for anything else. */
 export function parseMac(text: string): Mac | undefined {
   if (/^[0-9a-f]{2}([:-][0-9a-f]{2}){5}$/i.test(text))
     return text.toLowerCase().replaceAll("-", ":") as Mac;
+  // Only with colons: a name such as a-b-c-d-e-f stays a name.
+  if (/^[0-9a-f]{1,2}(:[0-9a-f]{1,2}){5}$/i.test(text))
+    return text.toLowerCase().replaceAll(/\b\w\b/g, "0$&") as Mac;
   if (!/^[0-9a-f]{4}(\.?)[0-9a-f]{4}\1[0-9a-f]{4}$/i.test(text)) return undefined;
   return text
     .toLowerCase()
