@@ -3,6 +3,7 @@
 import { type Server, type ServerOptions, type ServerResponse, createServer } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import type { Server as NetServer, Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import { type SocketOwner, listenOnSocket } from "#api/socket-file.ts";
 import { BrokerError } from "#core/errors.ts";
 import { SECOND } from "#core/time.ts";
@@ -24,6 +25,9 @@ import type { Strangers } from "./strangers.ts";
 const DRAIN_LIMIT = 10 * SECOND;
 /** How often connections that have become idle are closed meanwhile. */
 const CLOSE_IDLE_EVERY = 20;
+
+/** How long a refused client may go on sending. Closing a socket with unread data resets it, and the client loses the answer. */
+const LINGER = 2 * SECOND;
 
 const options: ServerOptions = {
   maxHeaderSize: MAX_HEADER_BYTES,
@@ -56,6 +60,7 @@ export async function startListeners(asked: {
   readonly trouble: (error: BrokerError) => void;
 }): Promise<Listeners & Disposable> {
   const answering = new Bag<ServerResponse>();
+  const refused = new WeakSet<Duplex>();
   let draining = false;
   const listener: Listener = (request, response) => {
     response.once("close", answering.add(response));
@@ -70,8 +75,14 @@ export async function startListeners(asked: {
     server.on("clientError", (error, socket) => {
       const hasBegun = (response: ServerResponse) =>
         response.socket === socket && response.headersSent;
-      if (socket.writable && !answering.values().some(hasBegun)) refuseUnparsed(error, socket);
-      socket.destroy();
+      // The parser reports its error again for each further piece of the request.
+      if (refused.has(socket)) return;
+      if (!socket.writable || answering.values().some(hasBegun)) return void socket.destroy();
+      refused.add(socket);
+      refuseUnparsed(error, socket);
+      socket.end();
+      const lingering = setTimeout(() => socket.destroy(), LINGER).unref();
+      socket.once("close", () => clearTimeout(lingering));
     });
   }
   tls?.on("connection", (socket: Socket) => asked.strangers.enter(socket));

@@ -28,6 +28,16 @@ test("one event reader too many gets 429, and large headers get 431", async () =
   });
 });
 
+test.each([true, undefined] as const)(
+  "headers of megabytes get 431 too; local: %s",
+  async (local) => {
+    await using server = await startServing();
+    const headers = { large: "x".repeat(8 << 20) };
+    for (let round = 0; round < 5; round++)
+      expect((await server.ask("/apis", { ...(local && { local }), headers })).status).toBe(431);
+  },
+);
+
 test("dry runs, missing pools and deleted pools leave the labels to real pools", async () => {
   await using pools = await startPoolsServer();
   let { objects } = pools;
