@@ -4,8 +4,10 @@ import { readFile } from "node:fs/promises";
 import type { IncomingMessage } from "node:http";
 import { get } from "node:https";
 import { join } from "node:path";
+import { type Readable, pipeline } from "node:stream";
+import { createGunzip } from "node:zlib";
 import { BrokerError, asError } from "#core/errors.ts";
-import type { Millis } from "#core/time.ts";
+import { MINUTE, type Millis, SECOND } from "#core/time.ts";
 
 export interface KubernetesAccess {
   readonly url: string;
@@ -15,31 +17,60 @@ export interface KubernetesAccess {
 
 /** A page of Nodes is far smaller. */
 const MAX_LINE_LENGTH = 32 * 2 ** 20;
+const [FIRST_RETRY, LONGEST_RETRY] = [SECOND, 15 * SECOND];
+const MAX_RETRY_AFTER = 10 * MINUTE;
 
-export const apiFailure = (url: string, reason: string, hint: string): BrokerError =>
-  new BrokerError("system-failure", `cannot read the Nodes from ${url}: ${reason}`, { hint });
+export class ApiFailure extends BrokerError {
+  /** The HTTP status, if the server refused the request. */
+  status: number | undefined;
+  /** The wait that the server asked for. */
+  retryAfter: Millis = 0;
 
-/** Yields each line's value. `silence` is the longest time without a byte. */
+  constructor(url: string, reason: string, hint: string) {
+    super("system-failure", `cannot read the Nodes from ${url}: ${reason}`, { hint });
+  }
+}
+
+/** The wait after a failure that followed `earlier` others. Its random part keeps a cluster's nodes from asking together. */
+export function retryDelay(failure: unknown, earlier: number): Millis {
+  const backoff = Math.min(LONGEST_RETRY, FIRST_RETRY * 2 ** earlier);
+  const asked = failure instanceof ApiFailure ? failure.retryAfter : 0;
+  return Math.max(asked, backoff) + Math.random() * Math.max(asked / 4, backoff);
+}
+
+/** Yields each line's value. `silence` is the longest time without a byte. `accepted` is called when the answer begins. */
 export async function* getJsonLines(
   { url, credentials }: KubernetesAccess,
   path: string,
   silence: Millis,
   signal: AbortSignal,
+  accepted?: () => void,
 ): AsyncGenerator {
   let response: IncomingMessage | undefined;
   try {
     // The kubelet rotates the token.
     const token = (await readFile(join(credentials, "token"), "utf8")).trim();
     const ca = await readFile(join(credentials, "ca.crt"));
-    const headers = { authorization: `Bearer ${token}`, accept: "application/json" };
+    const headers = {
+      authorization: `Bearer ${token}`,
+      accept: "application/json",
+      "accept-encoding": "gzip",
+    };
     response = await new Promise<IncomingMessage>((resolve, reject) => {
       const options = { ca, headers, signal, agent: false, timeout: silence };
       const request = get(url + path, options, resolve).on("error", reject);
       request.on("timeout", () => request.destroy(new Error(`no answer for ${silence / 1_000} s`)));
     });
-    if (response.statusCode !== 200) throw refusal(url, response.statusCode);
+    if (response.statusCode !== 200)
+      throw refusal(url, response.statusCode, response.headers["retry-after"]);
+    accepted?.();
+    // The loop below receives the pipeline's error.
+    const body: Readable =
+      response.headers["content-encoding"] === "gzip"
+        ? pipeline(response, createGunzip(), () => {})
+        : response;
     let rest = "";
-    for await (const part of response.setEncoding("utf8")) {
+    for await (const part of body.setEncoding("utf8")) {
       const [first = "", ...others] = String(part).split("\n");
       const lines = [rest + first, ...others];
       rest = lines.pop() ?? "";
@@ -50,7 +81,7 @@ export async function* getJsonLines(
   } catch (thrown) {
     signal.throwIfAborted();
     if (thrown instanceof BrokerError) throw thrown;
-    throw apiFailure(
+    throw new ApiFailure(
       url,
       asError(thrown).message,
       "check the API server and this node's kube-proxy",
@@ -60,11 +91,19 @@ export async function* getJsonLines(
   }
 }
 
-const refusal = (url: string, status: number | undefined): BrokerError =>
-  apiFailure(
+/** `retryAfter` is a number of seconds or an HTTP date. */
+export function refusal(url: string, status: number | undefined, retryAfter = ""): ApiFailure {
+  const failure = new ApiFailure(
     url,
     `HTTP status ${status}`,
     status === 401 || status === 403
       ? "the pod's service account must be allowed to list and watch nodes: apply the manifests again"
       : "check the API server",
   );
+  const asked = /^\d+$/.test(retryAfter)
+    ? Number(retryAfter) * SECOND
+    : Date.parse(retryAfter) - Date.now();
+  failure.status = status;
+  if (asked > 0) failure.retryAfter = Math.min(asked, MAX_RETRY_AFTER);
+  return failure;
+}

@@ -1,7 +1,7 @@
 // Task: follows the cluster's Nodes. It feeds the route controller, and stops allocation when the subnet is no longer this node's.
 
 import { isDeepStrictEqual } from "node:util";
-import { type NodeList, listNodes, watchNodes } from "#api/kubernetes-nodes.ts";
+import type { NodeList } from "#api/kubernetes-nodes.ts";
 import type { KubernetesAccess } from "#api/kubernetes-request.ts";
 import type { Ip, Mac } from "#core/address/address.ts";
 import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
@@ -11,11 +11,12 @@ import { kubeletWarnings } from "#core/kubelet-warnings.ts";
 import { MINUTE, SECOND } from "#core/time.ts";
 import { type NodeRecord, readNodeRecord, writeNodeRecord } from "#state/node-record.ts";
 import { createKeeper } from "#broker/keeper.ts";
-import { type Task, pause, runTasks } from "#broker/task.ts";
+import { type Task, runTasks } from "#broker/task.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
 import { type LostSubnet, lostSubnet, peersOf } from "./judge-nodes.ts";
 import { type RangeFacts, type RangeVerdict, judgeRange } from "./judge-range.ts";
+import { createNodeFeed } from "./node-feed.ts";
 
 export interface FollowOptions {
   readonly access: KubernetesAccess;
@@ -38,8 +39,6 @@ export interface NodeFollower extends Task {
   readonly revoked: () => string | undefined;
 }
 
-/** After a failed request. The spread keeps a large cluster from listing all at once. */
-const [LEAST_RETRY, MOST_RETRY] = [SECOND, 5 * SECOND];
 const RECHECK = 10 * SECOND;
 /** Between two questions to the link: while the range is in doubt, and while it is not. */
 const [PROBE_IN_DOUBT, PROBE] = [5 * SECOND, MINUTE];
@@ -60,7 +59,6 @@ export async function followNodes(
   /** The pool came from a podCIDR. Only such a pool is replaced without an operator. */
   const isRecorded = (): boolean => record?.subnet === subnet;
   let list: NodeList | undefined;
-  let isListed = false;
   let failure = "";
   let facts: RangeFacts = {
     subnet,
@@ -85,11 +83,15 @@ export async function followNodes(
     if (facts.holder === "unknown") prober.touch();
   }
 
-  function nodesChanged(): void {
-    if (list === undefined) return;
+  function nodesChanged(current: NodeList): void {
+    [list, failure] = [current, ""];
+    health.clear("kubernetes-api");
     let lost = lostSubnet(list.nodes, name, options.subnet);
     if (lost?.hasNewRange === true && !isRecorded())
-      lost = { why: lost.why, next: "remove cocoon-net from this node (docs/kubernetes.md)" };
+      lost = {
+        why: lost.why,
+        next: "this pool did not come from a podCIDR: apply the manifest that installed this node, or remove cocoon-net from it (docs/kubernetes.md)",
+      };
     learn({ lost, isConnected: true });
     keeper.touch();
   }
@@ -142,42 +144,19 @@ export async function followNodes(
     recovered: () => health.clear("kubernetes-range"),
   });
 
-  /** Lists or watches once. Returns whether that worked. */
-  async function read(signal: AbortSignal): Promise<boolean> {
-    try {
-      if (list !== undefined && isListed)
-        isListed = await watchNodes(access, list, nodesChanged, signal);
-      else {
-        list = await listNodes(access, signal);
-        isListed = true;
-        nodesChanged();
-      }
-      failure = "";
-      health.clear("kubernetes-api");
-      return true;
-    } catch (thrown) {
-      if (signal.aborted) return false;
-      isListed = false;
+  const feed = createNodeFeed({
+    access,
+    changed: nodesChanged,
+    mayResume: () => verdict === undefined,
+    failed({ message, hint }) {
       if (facts.isConnected) prober.touch();
       learn({ isConnected: false });
-      const { message, hint } = toBrokerError(thrown);
       if (message !== failure) log.warn(message);
       failure = message;
       const what = "Routes to other nodes are not updated";
       health.warn("kubernetes-api", { what, why: message, next: hint });
-      return false;
-    }
-  }
-
-  async function follow(signal: AbortSignal): Promise<void> {
-    while (!signal.aborted) {
-      const wasWatching = isListed;
-      if (!(await read(signal)))
-        await pause(LEAST_RETRY + Math.random() * (MOST_RETRY - LEAST_RETRY), signal);
-      // A proxy that ends every watch at once must not cause a busy loop.
-      else if (wasWatching) await pause(LEAST_RETRY / 10, signal);
-    }
-  }
+    },
+  });
 
   health.warn(
     "kubernetes-node",
@@ -196,14 +175,14 @@ export async function followNodes(
   });
   // After a boot, VMs would get their old addresses before the first answer.
   if (verdict !== undefined) {
-    await read(starting);
+    await feed.begin(starting);
     await prober.begin(starting);
   }
   return {
     name: "kubernetes",
     closed: () => (verdict?.state === "open" ? undefined : verdict?.why),
     revoked: () => (verdict?.state === "revoked" ? verdict.why : undefined),
-    run: (signal) => runTasks([keeper, prober, { name: "kubernetes nodes", run: follow }], signal),
+    run: (signal) => runTasks([keeper, prober, feed], signal),
   };
 }
 

@@ -54,12 +54,20 @@ export function lostSubnet(nodes: Nodes, name: string, subnet: Prefix): LostSubn
 
 /** No Node names the cluster's whole range, so the ranges are the podCIDRs, merged. */
 export function peersOf(nodes: Nodes, own: string): PeerList {
-  const withRange = [...nodes.values()].flatMap(({ name, address, podCidr }) =>
-    podCidr === undefined ? [] : [{ node: name, address, blocks: [podCidr] }],
-  );
+  const all = [...nodes.values()];
+  const hosts = all.filter(({ name, agent }) => name === own || agent === "kubelet");
+  const hostAddresses = new Set(hosts.flatMap(({ address }) => address ?? []));
+  // A virtual Node gets a podCIDR too, but its VMs have addresses of their host.
+  const isVirtual = ({ agent, address }: KubernetesNode): boolean =>
+    agent === "virtual-kubelet" ||
+    (agent === "unknown" && address !== undefined && hostAddresses.has(address));
   return {
-    ranges: merged(withRange.flatMap(({ blocks }) => blocks)),
-    peers: withRange.filter(({ node }) => node !== own),
+    ranges: merged(all.flatMap(({ podCidr }) => podCidr ?? [])),
+    peers: all
+      .filter((node) => node.name !== own && !isVirtual(node))
+      .flatMap(({ name, address, podCidr }) =>
+        podCidr === undefined ? [] : [{ node: name, address, blocks: [podCidr] }],
+      ),
   };
 }
 

@@ -2,6 +2,7 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import { type KubernetesNode, SUBNET_ANNOTATION, listNodes } from "#api/kubernetes-nodes.ts";
+import { ApiFailure, retryDelay } from "#api/kubernetes-request.ts";
 import { formatPrefix } from "#core/address/prefix.ts";
 import { BrokerError, inWords, toBrokerError } from "#core/errors.ts";
 import { isCloud } from "#core/platforms.ts";
@@ -28,6 +29,7 @@ export async function prepareNode(context: Context, config: Config): Promise<voi
     of: (node: KubernetesNode) => string | BrokerError,
   ): Promise<string> {
     let reported = "";
+    let failures = 0;
     for (;;) {
       const found = await readNode()
         .then((node) => (node === undefined ? noNode(config.nodeName) : of(node)))
@@ -36,7 +38,8 @@ export async function prepareNode(context: Context, config: Config): Promise<voi
       signal.throwIfAborted();
       if (found.message !== reported) context.terminal.err(`waiting: ${inWords(found)}\n`);
       reported = found.message;
-      await delay(RETRY, undefined, { signal });
+      failures = found instanceof ApiFailure ? failures + 1 : 0;
+      await delay(failures === 0 ? RETRY : retryDelay(found, failures - 1), undefined, { signal });
     }
   }
 

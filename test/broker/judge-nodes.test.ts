@@ -1,6 +1,7 @@
 // What a list of Nodes means for one node.
 
 import { expect, test } from "vitest";
+import type { KubernetesNode } from "#api/kubernetes-nodes.ts";
 import { lostSubnet, peersOf } from "#broker/kubernetes/judge-nodes.ts";
 import { ip } from "#core/address/address.ts";
 import { formatPrefix, parsePrefix } from "#core/address/prefix.ts";
@@ -14,6 +15,8 @@ const nodes = (ranges: Record<string, string>) =>
         podCidr: parsePrefix(range),
         hasIpv6Range: false,
         address: ip("192.0.2.9"),
+        agent: "kubelet" as const,
+        networkUnavailable: undefined,
         maxPods: 110,
         annotatedSubnet: undefined,
       },
@@ -38,4 +41,23 @@ test("the ranges cover the podCIDRs and nothing else, and a Node without one is 
   const { ranges, peers } = peersOf(nodes({ ...others, own: "10.1.7.0/24", fresh: "" }), "own");
   expect(ranges.map(formatPrefix)).toEqual(["10.1.0.0/22", "10.1.5.0/24", "10.1.6.0/23"]);
   expect(peers.map(({ node }) => node)).toEqual(Object.keys(others));
+});
+
+test.each([
+  ["virtual-kubelet", "192.0.2.9", false],
+  ["virtual-kubelet", "198.51.100.7", false],
+  ["unknown", "192.0.2.9", false],
+  ["unknown", "192.0.2.10", false],
+  ["unknown", "192.0.2.11", true],
+  // Two machines with one address are a fault, which the route controller reports.
+  ["kubelet", "192.0.2.9", true],
+] as const)("a Node of the agent %s at %s is a peer: %s", (agent, address, isPeer) => {
+  const all = new Map<string, KubernetesNode>(
+    nodes({ own: "10.1.0.0/24", host: "10.1.1.0/24", extra: "10.1.2.0/23" }),
+  );
+  all.set("host", { ...all.get("host")!, address: ip("192.0.2.10") });
+  all.set("extra", { ...all.get("extra")!, agent, address: ip(address) });
+  const { ranges, peers } = peersOf(all, "own");
+  expect(peers.map(({ node }) => node)).toEqual(isPeer ? ["host", "extra"] : ["host"]);
+  expect(ranges.map(formatPrefix)).toEqual(["10.1.0.0/22"]);
 });
