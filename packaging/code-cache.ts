@@ -10,7 +10,7 @@ import { SCRIPT_NAME, cacheFile, compile, run } from "./command-script.ts";
 
 /** The sources that a broker runs to start and to serve a lease. Other code is compiled when it first runs. */
 const SERVING =
-  /^(\.\.\/)+(broker\/(?!cluster|kubernetes|offline|web)|core\/(?!cluster|ipam)|conflist|journal|service|state|node_modules\/(pino|prom-client)\/)/;
+  /^(\.\.\/)+(broker\/(?!cluster|kubernetes|offline|web)|core\/(?!cluster|ipam)|conflist|io\/|journal|service|state|node_modules\/(pino|prom-client)\/)/;
 
 const [node = "", , bundle = "", given] = process.argv;
 const kind = given === "daemon" ? "daemon" : "command";

@@ -68,6 +68,7 @@ describe("a planted violation is found", () => {
     ["core/x.ts", 'import type { A } from "#config/load.ts";', "core may not"],
     ["core/x.ts", 'import {\n  type A,\n  b,\n} from "#config/load.ts";', "core may not"],
     ["core/x.ts", 'const later = await import("node:fs");', "core may not"],
+    ["core/x.ts", 'import { pause } from "#io/wait.ts";', "core may not"],
     ["core/address/x.ts", 'import type { A } from "#core/errors.ts";', "core/address may not"],
     ["core/x.ts", "export const now = () => Date.now();", "uses Date"],
     ["core/x.ts", "export const now = () => new Date();", "uses"],

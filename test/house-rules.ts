@@ -11,7 +11,7 @@ export interface Source {
 /** A row of the table in docs/architecture.md: a folder or a single file, and what it may import besides itself. */
 export interface Room {
   readonly name: string;
-  /** Folders, loose files of a folder (`folder/*`), files, packages; `node:*` is all of Node, `*` all there is. */
+  /** Folders, loose files of a folder (`folder/*`), files, packages; `node:*` is all of Node and `io`, `*` all there is. */
   readonly may: readonly string[];
 }
 
@@ -106,7 +106,8 @@ function brokenImports(
       file === undefined
         ? room.may.includes(packageOf(specifier)) ||
           (specifier.startsWith("node:") && room.may.includes("node:*"))
-        : roomOf(rooms, file) === room || room.may.some((place) => lies(file, place));
+        : roomOf(rooms, file) === room ||
+          room.may.some((place) => lies(file, place === "node:*" ? "io" : place));
     return free ? [] : [`imports ${specifier}, but ${room.name} may not`];
   });
 }

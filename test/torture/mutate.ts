@@ -18,6 +18,7 @@ const COPIED = [
   "config",
   "core",
   "broker",
+  "io",
   "journal",
   "service",
   "state",
