@@ -11,6 +11,8 @@ export const problemAnswer = z.object({
   why: z.string(),
   /** The command or step that helps. */
   next: z.string(),
+  /** The commands in `next`, each with its arguments. Empty if `next` is advice. */
+  commands: z.optional(z.array(z.array(z.string()))),
   ip: z.optional(z.string()),
   mac: z.optional(z.string()),
   port: z.optional(z.string()),

@@ -3,7 +3,7 @@
 import type { LoadedLedger } from "#core/ports.ts";
 import type { NodeItem, StatusAnswer } from "#api/contract.ts";
 import type { Problem } from "#api/problems.ts";
-import type { ExplainedLabel, Label } from "#broker/problems.ts";
+import type { ExplainedLabel, Label } from "#core/problems/table.ts";
 
 /** Warnings kept for `status`; the oldest give way. */
 const MAX_WARNINGS = 64;

@@ -2,9 +2,10 @@
 
 import type { ClusterStatus, PoolStatus } from "#api/contract.ts";
 import type { Forecast, Problem } from "#api/problems.ts";
+import { rewriteRemedy } from "#core/problems/row.ts";
+import { type Label, codeOf, explain, problemOf } from "#core/problems/table.ts";
 import { DAY, type Millis } from "#core/time.ts";
 import { withHostHints } from "#service/host-hints.ts";
-import { LOG, type Label, codeOf, explain } from "#broker/problems.ts";
 import type { Health, ProblemReport } from "./health.ts";
 import { POOL_WAS_FULL } from "./refusals.ts";
 
@@ -40,35 +41,18 @@ export function listProblems(sources: ProblemSources): Problem[] {
     const text = typeof report === "string" ? explain(label, report) : report;
     problems.push({ code: codeOf(label), severity: "warning", ...text });
   };
-  if (health.unfit !== undefined)
-    add("not-serving", {
-      severity: "problem",
-      what: "Pods and VMs get no addresses",
-      why: health.unfit,
-      next: LOG,
-    });
-  if (disk !== undefined && disk.freeBytes < LEAST_FREE_BYTES)
-    add("disk-full", {
-      severity: "problem",
-      what: "The disk of the state folder is full",
-      why: `${disk.folder} has ${Math.floor(disk.freeBytes / MEBIBYTE)} MiB free; new leases fail when the ledger needs more space`,
-      next: `free some space; check with df -h ${disk.folder}`,
-    });
+  if (health.unfit !== undefined) add("not-serving", health.unfit);
+  if (disk !== undefined && disk.freeBytes < LEAST_FREE_BYTES) {
+    const mebibytes = Math.floor(disk.freeBytes / MEBIBYTE);
+    add("disk-full", problemOf("disk-full", { folder: disk.folder, mebibytes }));
+  }
   problems.push(...poolProblems(sources));
-  if (cluster?.closed !== undefined)
-    add("node-closed", {
-      what: "The node accepts no new pods or VMs",
-      why: cluster.closed,
-      next: "cocoon-net nodes",
-    });
+  if (cluster?.closed !== undefined) add("node-closed", cluster.closed);
   if (cluster !== undefined && cluster.lag > MAX_LAG)
-    add("store-behind", {
-      what: "The central store lacks this node's newest leases",
-      why: `${cluster.unsynced} addresses have been waiting for up to ${cluster.lag} s`,
-      next: "cocoon-net store check",
-    });
+    add("store-behind", problemOf("store-behind", cluster));
   for (const { label, report } of health.reports()) add(label, report);
-  for (const text of sources.changed) add("pool.json", text);
+  for (const text of sources.changed)
+    add("pool.json", problemOf("pool.json/restart", { why: text }));
   if (sources.history !== undefined) add("history", sources.history);
   const rank = ({ severity }: Problem): number => (severity === "problem" ? 0 : 1);
   const refused = sources.refused.filter(
@@ -78,7 +62,7 @@ export function listProblems(sources: ProblemSources): Problem[] {
     .map((problem) => ({
       ...problem,
       why: withHostHints(problem.why),
-      next: withHostHints(problem.next),
+      ...rewriteRemedy(problem, withHostHints),
     }))
     .sort((one, other) => rank(one) - rank(other));
 }

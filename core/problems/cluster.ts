@@ -1,0 +1,69 @@
+// The table's rows for a node's part in its cluster, for moves, and for the cluster's page.
+
+import { RETRIES, type Rows } from "./row.ts";
+
+const MOVE = "cocoon-net move {ip} --to {node}";
+const STORE_CHECK = "cocoon-net store check";
+
+export const CLUSTER_PROBLEMS = {
+  cluster: { what: "The cluster does not see this node's leases", run: STORE_CHECK },
+  "cluster-conflict": { what: "Another node has this node's addresses", run: "cocoon-net nodes" },
+  "cluster-conflict/found": { severity: "problem", what: "{stopped}", advice: "{hint}" },
+  "node-closed": { what: "The node accepts no new pods or VMs", run: "cocoon-net nodes" },
+  "store-behind": {
+    what: "The central store lacks this node's newest leases",
+    why: "{unsynced} addresses have been waiting for up to {lag} s",
+    run: STORE_CHECK,
+  },
+  "store-space": { what: "the central store is filling up", advice: "{hint}" },
+  "store-usage-unknown": { what: "it is unknown how full the central store is", advice: "{hint}" },
+  "setup-copy": {
+    what: "a replacement of this node would lack its newest settings and reservations",
+    advice: "{hint}",
+  },
+  "cluster-reservations": {
+    what: "VM {name} has two reservations in the cluster",
+    why: "this node reserves {ip}, and {node} reserves {other}",
+    advice: "remove the reservation on {node}, or this one",
+    run: "cocoon-net reserve --remove {ip}",
+  },
+  "moved-addresses": { what: "Moved addresses cannot be verified", advice: RETRIES },
+  moves: { what: "An address move is stuck", advice: "finish the move" },
+  "moves/late": {
+    what: "An address move is stuck",
+    why: "moving to this node for more than ten minutes: {ips}",
+    run: MOVE,
+  },
+  "missing-addresses": {
+    what: "{ips} had moved, and the store did not know where to",
+    why: "the store lost keys, or this node's disk is an old copy",
+    advice: "if no node has a lease of {ip} once all nodes are Ready",
+    run: MOVE,
+  },
+  "unrouted-addresses": {
+    severity: "problem",
+    what: "moved addresses have no route: {ips}",
+    why: "they live on another node than their subnet, and routes between nodes are off",
+    run: "cocoon-net cluster edit --routes on",
+  },
+  "follow/failed": {
+    what: "VM {vm} did not get its address {ip} from another node",
+    advice: "when that is resolved, restart the VM, or first run",
+    run: MOVE,
+  },
+  "follow/stranded": {
+    what: "VM {vm} on port {port} has no network",
+    why: "its address {ip} is still on {old}, {cause}",
+    advice: "{first}if the VM no longer runs on {old}",
+    run: MOVE,
+  },
+  "page/store": { severity: "problem", what: "The store cannot be read", run: STORE_CHECK },
+  "page/node-down": { severity: "problem", what: "{what}", run: "cocoon-net node show {node}" },
+  "page/nodes-down": { severity: "problem", what: "{what}", run: "cocoon-net nodes" },
+  "page/node-full": {
+    what: "{what}",
+    advice: "on the node, this prints the command that enlarges the pool",
+    run: "cocoon-net status",
+  },
+  "page/pool-full": { what: "{what}", run: "cocoon-net pools tree" },
+} as const satisfies Rows;

@@ -1,0 +1,138 @@
+// The table's rows for the broker's process, its disk, its settings and the host's network.
+
+import { CHECK_DISK, RELOAD, RESTART, RETRIES, type Rows } from "./row.ts";
+
+const FLUSHED = "the firewall was flushed, and the broker restores only its own rules";
+const UNUSED = "if it is no longer in use, restart the broker; otherwise";
+const NO_ADDRESSES = { severity: "problem", what: "Pods and VMs get no addresses" } as const;
+const IDLE = "The setting {key} has no effect";
+
+export const HOST_PROBLEMS = {
+  "not-serving": { ...NO_ADDRESSES, run: "journalctl -u cocoon-net -p warning" },
+  "disk-full": {
+    severity: "problem",
+    what: "The disk of the state folder is full",
+    why: "{folder} has {mebibytes} MiB free; new leases fail when the ledger needs more space",
+    advice: "free some space; to see how much is used",
+    run: "df -h {folder}",
+  },
+  ledger: { what: "The ledger cannot be written", advice: CHECK_DISK },
+  mirror: { what: "The lease file cannot be written", advice: CHECK_DISK },
+  "node.json": { what: "The record of the node's set-up cannot be used", advice: CHECK_DISK },
+  history: { what: "History entries were lost; leases are not affected", advice: CHECK_DISK },
+  metrics: { what: "Metrics are not served", advice: "free the port, or change --metrics-addr" },
+  "web page": { what: "The web page is not served", advice: "free the port, or change --web-addr" },
+  "host lock": {
+    what: "A second broker on this host would not be refused",
+    advice: "stop the socket's process, and restart the broker; to find that process",
+    run: "ss -xlp src {socket}",
+  },
+  reload: { what: "The settings were not reloaded", run: "cocoon-net config check" },
+  config: {
+    severity: "problem",
+    what: "The broker will not start with this config file",
+    advice: "correct the key, then run",
+    run: "cocoon-net config check",
+  },
+  "settings/changed": { what: "A changed setting is not in force", run: RESTART },
+  "settings/needs": { what: IDLE, why: "it needs {other}", advice: "set {other}, or remove {key}" },
+  "settings/unusable": { what: IDLE, advice: "remove {key}, then run", run: RELOAD },
+  "settings/adopt": {
+    what: IDLE,
+    advice: "remove {key}, or apply it",
+    run: `cocoon-net adopt && ${RESTART}`,
+  },
+  "settings/default": {
+    what: IDLE,
+    advice: "remove {key}, or apply it",
+    run: "cocoon-net conflist --write --make-default",
+  },
+  "settings/fixed": { what: IDLE, advice: "remove {key}, or {change}" },
+  node: { what: "The node's network cannot be set up", advice: RETRIES },
+  setup: { what: "Part of the node's network set-up is wrong", advice: RETRIES },
+  uplinks: { what: "Routes to other hosts cannot be kept in place", advice: RETRIES },
+  "route resync": { what: "Host routes cannot be repaired", advice: RETRIES },
+  mtu: { what: "Containers have an outdated MTU", advice: "restart those containers" },
+  conntrack: {
+    what: "A reused address may receive its last holder's connections",
+    advice: "the kernel needs CONFIG_NF_CT_NETLINK",
+    run: "modprobe nf_conntrack_netlink",
+  },
+  "lost rules/service": {
+    what: "{program} lost its iptables rules",
+    why: FLUSHED,
+    advice: UNUSED,
+    run: "systemctl restart {unit}",
+  },
+  "lost rules/ufw": {
+    what: "ufw lost its iptables rules",
+    why: FLUSHED,
+    advice: UNUSED,
+    run: "ufw disable && ufw enable",
+  },
+  "lost rules/program": {
+    what: "{program} lost its iptables rules",
+    why: FLUSHED,
+    advice: `${UNUSED} {advice}`,
+  },
+  "lost rules/containers": {
+    severity: "problem",
+    what: "the host ports and other CNI rules (portmap) of {names} are lost",
+    why: FLUSHED,
+    advice: "recreate these containers",
+  },
+  "lost rules/unseen": {
+    what: "{names} may have lost host ports (portmap)",
+    why: "legacy iptables was flushed seconds after these containers started",
+    advice: "recreate those that have host ports; restart the broker to clear this warning",
+  },
+  "peer-file": {
+    what: "the routes to other nodes may not survive a reboot during an outage",
+    advice: "check the disk; the broker writes the file again by itself",
+  },
+  "peer-routes-failed": {
+    what: "routes to other nodes are missing",
+    advice: "check the link to the other nodes; the broker keeps trying",
+  },
+  "peer-routes/outside-ranges": {
+    what: "cocoon-net sets no route to {blocks}",
+    why: "only IPv4 blocks inside the cluster's ranges are routed",
+    advice: "add a range that contains {block} to the cluster, or route it yourself",
+  },
+  "peer-routes/disputed": {
+    severity: "problem",
+    what: "cocoon-net sets no route to {blocks}",
+    why: "more than one node claims these addresses",
+    advice: "resolve the overlap (docs/node-failure.md)",
+  },
+  "peer-routes/host-network": {
+    severity: "problem",
+    what: "cocoon-net sets no route to {blocks}",
+    why: "this node has an interface on a network that overlaps these addresses",
+    advice: "give {node} another subnet, or renumber that network",
+  },
+  "peer-routes/no-address": {
+    what: "cocoon-net sets no route to {blocks}",
+    why: "{node} has recorded no address of its own",
+    advice:
+      "start or upgrade the broker on {node}; if the machine is gone, remove it from the cluster",
+  },
+  "peer-routes/bad-next-hop": {
+    severity: "problem",
+    what: "cocoon-net sets no route to {blocks}",
+    why: "the address of {node}, {address}, lies in the cluster's ranges or is also this node's",
+    advice:
+      "give each node its own address, and keep the nodes' network out of the cluster's ranges",
+  },
+  "peer-routes/foreign-route": {
+    what: "cocoon-net sets no route to {blocks}",
+    why: "another program or an operator has a route there, which does not lead through {address}",
+    advice: "delete that route to let the broker route the block; to see it",
+    run: "ip route show {block}",
+  },
+  "peer-routes/other-link": {
+    what: "cocoon-net sets no route to {blocks}",
+    why: "{node} ({address}) is not on the same link as this node",
+    advice: "the network needs the route {block} via {address}",
+  },
+} as const satisfies Rows;

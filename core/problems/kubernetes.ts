@@ -1,0 +1,26 @@
+// The table's rows for Kubernetes: the API server, the Node's range and the kubelet.
+
+import { CHECK_DISK, type Rows } from "./row.ts";
+
+export const KUBERNETES_PROBLEMS = {
+  "kubernetes.json": {
+    what: "The record of the node's range cannot be written",
+    advice: CHECK_DISK,
+  },
+  "kubernetes-api": { what: "Routes to other nodes are not updated", advice: "{hint}" },
+  "kubernetes-node": { severity: "problem", what: "{what}", advice: "{advice}" },
+  "kubernetes-range": {
+    what: "The broker cannot check whether another machine uses {subnet}",
+    advice: "{hint}",
+  },
+  "kubelet/max-pods": {
+    what: "Kubernetes may schedule pods here that get no address",
+    why: "the kubelet's maxPods is {maxPods}, and the pool has {poolSize} addresses",
+    advice: "set the kubelet's maxPods to {poolSize} or less, and leave room for VMs",
+  },
+  "kubelet/dual-stack": {
+    what: "Pods get IPv4 only",
+    why: "the node is dual-stack, and its pool has no IPv6 range",
+    advice: "give Services of these pods ipFamilies: [IPv4]",
+  },
+} as const satisfies Rows;
