@@ -2,6 +2,7 @@
 
 import { type IncomingMessage, request as httpRequest } from "node:http";
 import { BrokerError } from "#core/errors.ts";
+import { remedyOf } from "#core/problems/table.ts";
 
 /** How long the broker may take for its health check, which precedes every request. */
 const ALIVE_LIMIT_MS = 2_000;
@@ -21,7 +22,7 @@ export interface RequestOptions {
 export class BrokerHangs extends BrokerError {
   constructor(socketPath: string, waited: number) {
     super("not-ready", `the broker on ${socketPath} has not answered within ${waited / 1_000} s`, {
-      hint: "see its log with `journalctl -u cocoon-net`; if it hangs, run `systemctl restart cocoon-net`",
+      hint: remedyOf("not-serving/hangs").next,
     });
   }
 }

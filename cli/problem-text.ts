@@ -2,7 +2,11 @@
 
 import type { Problem } from "#api/problems.ts";
 import type { StatusAnswer } from "#api/contract.ts";
+import { imagePod } from "#config/pod-access.ts";
 import type { BrokerError } from "#core/errors.ts";
+import { problemOf } from "#core/problems/table.ts";
+import { rewriteCommands } from "#core/problems/row.ts";
+import { withKubectlHints } from "#core/daemon-set-hints.ts";
 import type { Terminal } from "./terminal.ts";
 import { oneLine } from "./text-table.ts";
 
@@ -24,19 +28,14 @@ function byCause(problems: readonly Problem[]): readonly Problem[] {
     );
 }
 
-/** All keys in which pool.json differs are one entry, with the mildest command that applies them all. */
+/** All keys in which pool.json differs are one entry, with the remedy that applies them all. */
 export function withOnePoolFileEntry(problems: readonly Problem[]): readonly Problem[] {
   const entries = problems.filter(({ code }) => code === "pool-json");
   const [first] = entries;
   if (first === undefined) return problems;
-  const isReloaded = entries.every(({ why }) => why.includes("; reload the broker"));
-  const merged = {
-    ...first,
-    why: entries
-      .map(({ why }) => why.replace(/; re\w+ the broker to apply the file$/, ""))
-      .join("; "),
-    next: isReloaded ? first.next.replace("systemctl restart", "systemctl reload") : first.next,
-  };
+  const strongest = entries.find(({ why }) => !why.includes("; reload the broker")) ?? first;
+  const whys = entries.map(({ why }) => why.replace(/; re\w+ the broker to apply the file$/, ""));
+  const merged = { ...strongest, why: whys.join("; ") };
   return problems.flatMap((one) => (one === first ? merged : entries.includes(one) ? [] : one));
 }
 
@@ -53,11 +52,16 @@ export function problemsText(all: readonly Problem[], terminal: Terminal, wide: 
 
 export const configProblem = ({ message, hint }: BrokerError): Problem => ({
   code: "config",
-  severity: "problem",
-  what: "The broker will not start with this config file",
-  why: `${message}; ${hint}`,
-  next: "correct the key, then run: cocoon-net config check",
+  ...problemOf("config", { why: `${message}; ${hint}` }),
 });
+
+/** The terminal rewrites printed commands for a pod, but cannot see a command that is a list. */
+export function forThisHost<Entry extends Pick<Problem, "commands">>(entry: Entry): Entry {
+  const pod = imagePod();
+  if (pod === undefined || entry.commands === undefined) return entry;
+  const commands = rewriteCommands(entry.commands, (text) => withKubectlHints(text, pod));
+  return { ...entry, commands };
+}
 
 /** A broker of an earlier release reports sentences only. */
 export const problemsOf = ({

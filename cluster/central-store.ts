@@ -1,9 +1,9 @@
 // An opened store with what its address says, and what opens it.
 
 import type { Keys } from "./keys.ts";
-import type { StoreFinding } from "./store-finding.ts";
 import type { StoreUsage } from "./store-usage.ts";
 import type { Store, StoreSurroundings } from "./store.ts";
+import type { Finding } from "#core/problems/finding.ts";
 
 export interface CentralStore {
   readonly store: Store;
@@ -13,7 +13,7 @@ export interface CentralStore {
   /** A session outlives its length by this factor; 1 when absent. */
   readonly sessionMargin?: number;
   /** What the backend alone can find out about its server; absent where there is none. */
-  readonly inspect?: () => Promise<readonly StoreFinding[]>;
+  readonly inspect?: () => Promise<readonly Finding[]>;
   /** Throws `store-refused` if the server is known to lose data. Existing clusters are not asked. */
   readonly refuseUnfit?: () => Promise<void>;
   /** How full the server is; undefined where it has no limit. */

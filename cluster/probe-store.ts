@@ -3,10 +3,10 @@
 import { randomUUID } from "node:crypto";
 import { toBrokerError } from "#core/errors.ts";
 import type { Millis } from "#core/time.ts";
+import { type Finding, findingOf, ok } from "#core/problems/finding.ts";
 import type { CentralStore } from "./central-store.ts";
 import { readNodes } from "./read-nodes.ts";
 import { readClusterConfig } from "./records.ts";
-import type { StoreFinding } from "./store-finding.ts";
 
 /** Transactions that are timed, one after the other. */
 const TRANSACTIONS = 20;
@@ -18,7 +18,7 @@ const SESSION_SECONDS = 10;
 const MAX_NAMED = 5;
 
 /** Ends after the first finding when the store does not answer. */
-export async function probeStore(central: CentralStore): Promise<readonly StoreFinding[]> {
+export async function probeStore(central: CentralStore): Promise<readonly Finding[]> {
   const { store, keys } = central;
   try {
     await store.get([keys.config]);
@@ -33,22 +33,15 @@ export async function probeStore(central: CentralStore): Promise<readonly StoreF
   return [ok("answer", "the store answers"), ...findings.flat()];
 }
 
-const ok = (check: string, detail: string): StoreFinding => ({
-  check,
-  state: "ok",
-  detail,
-  remedy: "",
-});
-
-function failed(check: string, thrown: unknown): StoreFinding {
+function failed(check: string, thrown: unknown): Finding {
   const { message, hint } = toBrokerError(thrown);
-  return { check, state: "problem", detail: message, remedy: hint };
+  return { ...findingOf("answer", { why: message, hint }), check };
 }
 
 async function guarded(
   check: string,
-  look: () => Promise<readonly StoreFinding[]>,
-): Promise<readonly StoreFinding[]> {
+  look: () => Promise<readonly Finding[]>,
+): Promise<readonly Finding[]> {
   try {
     return await look();
   } catch (thrown) {
@@ -56,23 +49,18 @@ async function guarded(
   }
 }
 
-async function timeTransactions(central: CentralStore): Promise<readonly StoreFinding[]> {
+async function timeTransactions(central: CentralStore): Promise<readonly Finding[]> {
   let times: readonly Millis[];
   try {
     times = await makeTransactions(central);
   } catch (thrown) {
     const { code, message, hint } = toBrokerError(thrown);
     if (code !== "store-refused") throw thrown;
-    const remedy = `none for a read-only user; otherwise ${hint}`;
-    return [
-      { check: "rights", state: "warning", detail: `writes are refused: ${message}`, remedy },
-    ];
+    return [findingOf("rights/read-only", { cause: message, hint })];
   }
   const [median = 0, longest = 0] = [times[TRANSACTIONS / 2], times.at(-1)];
   const detail = `${TRANSACTIONS} transactions took ${median.toFixed(1)} ms each (median), ${longest.toFixed(1)} ms at most`;
-  if (median <= SLOW) return [ok("latency", detail)];
-  const remedy = "give the store a faster disk, or one that is nearer; nodes keep serving";
-  return [{ check: "latency", state: "warning", detail, remedy }];
+  return [median <= SLOW ? ok("latency", detail) : findingOf("latency", { why: detail })];
 }
 
 /** Their times in ascending order. All are under a key of our own, which the session takes away. */
@@ -93,30 +81,15 @@ async function makeTransactions({ store, keys }: CentralStore): Promise<readonly
   return times.toSorted((one, other) => one - other);
 }
 
-async function readCluster(central: CentralStore): Promise<readonly StoreFinding[]> {
+async function readCluster(central: CentralStore): Promise<readonly Finding[]> {
   const { store, keys } = central;
   const [entry] = await store.get([keys.config]);
   const place = keys.shown(keys.config);
-  if (entry === undefined)
-    return [
-      {
-        check: "cluster",
-        state: "warning",
-        detail: `there is no cluster: ${place} is missing`,
-        remedy: "create one with cocoon-net cluster init, or correct the prefix in --store",
-      },
-    ];
+  if (entry === undefined) return [findingOf("cluster/missing", { key: place })];
   const read = readClusterConfig(entry.value);
   const { nodes, nonsense } = await readNodes(central);
   const wrong = "fault" in read ? [{ key: place, fault: read.fault }, ...nonsense] : nonsense;
   if (wrong.length === 0) return [ok("cluster", `${nodes.length} nodes, every entry is valid`)];
   const named = wrong.slice(0, MAX_NAMED).map(({ key, fault }) => `${key} (${fault})`);
-  return [
-    {
-      check: "cluster",
-      state: "problem",
-      detail: `${wrong.length} entries are invalid: ${named.join("; ")}`,
-      remedy: "correct or delete them; docs/cluster.md says what belongs there",
-    },
-  ];
+  return [findingOf("cluster/invalid", { count: wrong.length, entries: named.join("; ") })];
 }

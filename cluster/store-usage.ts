@@ -1,6 +1,6 @@
 // How full a central store is, and from when that is worth a warning.
 
-import type { StoreFinding } from "./store-finding.ts";
+import { type Finding, findingOf, ok } from "#core/problems/finding.ts";
 
 const WARN_FROM = 0.7;
 const MEBIBYTE = 2 ** 20;
@@ -16,11 +16,10 @@ export interface StoreUsage {
 export const isFilling = ({ used, quota }: Omit<StoreUsage, "remedy">): boolean =>
   used >= WARN_FROM * quota;
 
-export function judgeUsage(usage: StoreUsage | undefined): Omit<StoreFinding, "check"> {
-  if (usage === undefined) return { state: "ok", detail: "has no limit", remedy: "" };
-  const { used, quota, remedy } = usage;
-  const detail = `the store uses ${Math.floor((100 * used) / quota)} % of its quota of ${Math.round(quota / MEBIBYTE)} MiB`;
-  return isFilling(usage)
-    ? { state: "warning", detail, remedy }
-    : { state: "ok", detail, remedy: "" };
+export function judgeUsage(usage: StoreUsage | undefined): Finding {
+  if (usage === undefined) return ok("space", "has no limit");
+  const percent = Math.floor((100 * usage.used) / usage.quota);
+  const quota = Math.round(usage.quota / MEBIBYTE);
+  const finding = findingOf("space", { percent, quota, hint: usage.remedy });
+  return isFilling(usage) ? finding : ok("space", finding.detail);
 }

@@ -22,7 +22,7 @@ export function goCronFile(): string | undefined {
 export async function goLeftovers(
   bridge: string,
   pool: Pick<PoolFile, "subnet" | "secondaryNICs">,
-): Promise<readonly string[]> {
+): Promise<readonly string[][]> {
   const subnet = parsePrefix(pool.subnet);
   if (subnet === undefined || livingGoDaemon() !== undefined) return [];
   const network = { bridge, subnet, secondaryNics: pool.secondaryNICs };
@@ -31,10 +31,10 @@ export async function goLeftovers(
     tables[table].flatMap((line) => {
       const [, chain = "", rule = ""] = /^-A (\S+) (.*)$/.exec(line) ?? [];
       return isGoRule(network, chain, rule)
-        ? [`iptables-${backend} -t ${table} -D ${chain} ${rule}`]
+        ? [[`iptables-${backend}`, "-t", table, "-D", chain, ...rule.split(" ")]]
         : [];
     }),
   );
   const file = goCronFile();
-  return file === undefined ? rules : [...rules, `rm ${file}`];
+  return file === undefined ? rules : [...rules, ["rm", file]];
 }

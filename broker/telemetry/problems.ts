@@ -2,7 +2,7 @@
 
 import type { ClusterStatus, PoolStatus } from "#api/contract.ts";
 import type { Forecast, Problem } from "#api/problems.ts";
-import { rewriteRemedy } from "#core/problems/row.ts";
+import { rewriteCommands } from "#core/problems/row.ts";
 import { type Label, codeOf, explain, problemOf } from "#core/problems/table.ts";
 import { DAY, type Millis } from "#core/time.ts";
 import { withHostHints } from "#service/host-hints.ts";
@@ -51,8 +51,10 @@ export function listProblems(sources: ProblemSources): Problem[] {
   if (cluster !== undefined && cluster.lag > MAX_LAG)
     add("store-behind", problemOf("store-behind", cluster));
   for (const { label, report } of health.reports()) add(label, report);
-  for (const text of sources.changed)
-    add("pool.json", problemOf("pool.json/restart", { why: text }));
+  for (const why of sources.changed) {
+    const key = why.includes("; reload the") ? "pool.json/reload" : "pool.json/restart";
+    add("pool.json", problemOf(key, { why }));
+  }
   if (sources.history !== undefined) add("history", sources.history);
   const rank = ({ severity }: Problem): number => (severity === "problem" ? 0 : 1);
   const refused = sources.refused.filter(
@@ -62,7 +64,8 @@ export function listProblems(sources: ProblemSources): Problem[] {
     .map((problem) => ({
       ...problem,
       why: withHostHints(problem.why),
-      ...rewriteRemedy(problem, withHostHints),
+      next: withHostHints(problem.next),
+      commands: rewriteCommands(problem.commands ?? [], withHostHints),
     }))
     .sort((one, other) => rank(one) - rank(other));
 }

@@ -1,17 +1,17 @@
 // cocoon-net doctor: everything that would stop it, each with its remedy.
 
 import { Command, Option } from "commander";
-import { findingOf } from "#cli/doctor/broker-checks.ts";
-import { configProblem } from "#cli/problem-text.ts";
+import { findingOfProblem } from "#cli/doctor/broker-checks.ts";
+import { configProblem, forThisHost } from "#cli/problem-text.ts";
 import type { Config } from "#config/load.ts";
 import type { OtherNodes } from "#cli/doctor/traffic/other-nodes.ts";
 import type { Context } from "#cli/context.ts";
 import { EXIT_OK, EXIT_PROBLEMS } from "#cli/exit-codes.ts";
-import type { Finding } from "#cli/doctor/finding.ts";
-import { findingsInWords } from "#cli/doctor/findings-text.ts";
+import { findingsInWords, summaryOf } from "#cli/doctor/findings-text.ts";
 import { pathsInWords } from "#cli/doctor/paths-text.ts";
 import { outputOption, showAnswer } from "#cli/output.ts";
 import { addSettings } from "#cli/setting-options.ts";
+import type { Finding } from "#core/problems/finding.ts";
 
 export function doctorCommand(context: Context): Command {
   const command = new Command("doctor")
@@ -36,7 +36,7 @@ export function doctorCommand(context: Context): Command {
   return command.action(async () => {
     const unknownKeys: Finding[] = [];
     const config = await context.config(command, (error) =>
-      unknownKeys.push(findingOf(configProblem(error))),
+      unknownKeys.push(findingOfProblem(configProblem(error))),
     );
     const { traffic, to }: { traffic?: true; to?: string } = command.opts();
     if (traffic === true) {
@@ -46,7 +46,10 @@ export function doctorCommand(context: Context): Command {
     const { checkNode } = await import("#cli/doctor/check-node.ts");
     const { cloud }: { cloud: boolean } = command.opts();
     const findings = [...unknownKeys, ...(await checkNode(context, config, cloud))];
-    await showAnswer(context, command, findings, () => findingsInWords(findings, context.terminal));
+    const { terminal } = context;
+    const summary = terminal.screen === undefined ? "" : summaryOf(findings, terminal);
+    const text = () => findingsInWords(findings, terminal) + summary;
+    await showAnswer(context, command, findings.map(forThisHost), text);
     context.exit(exitCodeOf(findings));
   });
 }

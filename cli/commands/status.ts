@@ -5,6 +5,7 @@ import { BrokerHangs } from "#api/broker-connection.ts";
 import type { ClusterStatus, PoolStatus, StatusAnswer } from "#api/contract.ts";
 import type { Forecast, Problem } from "#api/problems.ts";
 import { BrokerError } from "#core/errors.ts";
+import { problemOf, remedyOf } from "#core/problems/table.ts";
 import { type PoolFile, readPoolFile } from "#state/pool-file.ts";
 import { readCloudSide } from "#provision/cloud-side.ts";
 import { type Config, cloudEnvironment } from "#config/load.ts";
@@ -17,7 +18,7 @@ import { relative, rfc3339 } from "#cli/time-text.ts";
 import { outputOption, showAnswer } from "#cli/output.ts";
 import { addSettings } from "#cli/setting-options.ts";
 import { formatPairs, formatTable } from "#cli/text-table.ts";
-import { configProblem, problemsOf, problemsText } from "#cli/problem-text.ts";
+import { configProblem, forThisHost, problemsOf, problemsText } from "#cli/problem-text.ts";
 
 export function statusCommand(context: Context): Command {
   const command = new Command("status")
@@ -55,7 +56,7 @@ export function statusCommand(context: Context): Command {
         ...(isRunning ? node.warnings : []),
         ...local.map(({ why, next }) => `${why}: ${next}`),
       ],
-      problems,
+      problems: problems.map(forThisHost),
       ...(cloud === undefined ? {} : { cloud }),
     };
     await showAnswer(context, command, data, (wide) =>
@@ -87,16 +88,14 @@ async function nodeSide(context: Context, config: Config): Promise<StatusAnswer 
   }
 }
 
-const brokerDown = ({ message, hint }: BrokerError, pool: PoolFile | undefined): Problem => ({
-  code: "not-serving",
-  severity: "problem",
-  what: "Pods and VMs get no addresses",
-  why: message,
-  next:
-    pool === undefined
-      ? "cocoon-net init in a cloud, or cocoon-net adopt --platform local --subnet <cidr> --manage-iptables"
-      : hint,
-});
+function brokerDown(error: BrokerError, pool: PoolFile | undefined): Problem {
+  const key = error instanceof BrokerHangs ? "not-serving/hangs" : "not-serving/stopped";
+  return {
+    code: "not-serving",
+    ...problemOf(key, { why: error.message }),
+    ...(pool === undefined && remedyOf("pool/missing")),
+  };
+}
 
 /** Another program on this machine that answers the bridge's guests, such as the Go version. */
 async function otherServers(
@@ -108,18 +107,9 @@ async function otherServers(
     brokerProcess: broker,
     brokerState: broker === undefined ? "absent" : "running",
   } as const;
-  const { state, detail, remedy } = checkDhcpPort(facts, config);
-  return state === "ok"
-    ? []
-    : [
-        {
-          code: "dhcp-port",
-          severity: state,
-          what: "The DHCP port is in use",
-          why: detail,
-          next: remedy,
-        },
-      ];
+  const { state: severity, detail: why, remedy: next, commands } = checkDhcpPort(facts, config);
+  const what = "The DHCP port is in use";
+  return severity === "ok" ? [] : [{ code: "dhcp-port", severity, what, why, next, commands }];
 }
 
 const forPrograms = ({ forecast, ...status }: StatusAnswer) => ({

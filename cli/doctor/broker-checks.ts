@@ -2,8 +2,8 @@
 
 import type { Problem } from "#api/problems.ts";
 import { withOnePoolFileEntry } from "#cli/problem-text.ts";
-import { type Finding, ok, problem, symptoms, warning } from "./finding.ts";
 import type { DoctorConfig, MachineFacts } from "./machine-facts.ts";
+import { type Finding, findingOf, ok } from "#core/problems/finding.ts";
 
 export function checkBroker(
   { brokerState, notReady, pool }: MachineFacts,
@@ -11,26 +11,23 @@ export function checkBroker(
 ): Finding {
   if (brokerState === "running") return ok("broker", `serves on ${socket}`);
   if (brokerState === "not-serving")
-    return problem(
-      "broker",
-      `runs on ${socket} but does not serve: ${notReady}`,
-      "remove the cause; the broker then recovers by itself",
-      symptoms.noLease,
-    );
+    return findingOf("broker/unfit", { socket, cause: notReady ?? "no reason given" });
+  const finding =
+    brokerState === "stale" ? findingOf("broker/silent", { socket }) : findingOf("broker/stopped");
   // A broker cannot run before the node has a pool.
-  return (pool === undefined ? warning : problem)(
-    "broker",
-    brokerState === "stale" ? `died or hangs: ${socket} does not answer` : "is not running",
-    `start the broker: systemctl ${brokerState === "stale" ? "restart" : "enable --now"} cocoon-net; if it fails: journalctl -u cocoon-net`,
-    symptoms.noLease,
-  );
+  return pool === undefined ? { ...finding, state: "warning" } : finding;
 }
 
-export const findingOf = ({ code, severity, what, why, next }: Problem): Finding =>
-  (severity === "problem" ? problem : warning)(code, `${what}: ${why}`, next);
+export const findingOfProblem = (problem: Problem): Finding => ({
+  check: problem.code,
+  state: problem.severity === "problem" ? "problem" : "warning",
+  detail: `${problem.what}: ${problem.why}`,
+  remedy: problem.next,
+  commands: problem.commands ?? [],
+});
 
 /** Doctor checks the default network itself. */
 export const checkProblems = ({ brokerProblems }: MachineFacts): readonly Finding[] =>
   withOnePoolFileEntry(brokerProblems)
     .filter(({ code }) => code !== "default-network")
-    .map(findingOf);
+    .map(findingOfProblem);

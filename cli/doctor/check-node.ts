@@ -6,10 +6,10 @@ import type { Context } from "#cli/context.ts";
 import { checkHost } from "#cli/install/host-checks.ts";
 import { runChecks } from "./checks.ts";
 import { checkCloud } from "./cloud-checks.ts";
-import type { Finding } from "./finding.ts";
 import { checkInit } from "./init-checks.ts";
 import { checkKubelet } from "./kubelet-checks.ts";
 import { gatherFacts } from "./machine-facts.ts";
+import type { Finding } from "#core/problems/finding.ts";
 
 export async function checkNode(
   context: Context,

@@ -2,7 +2,7 @@
 
 import type { Terminal, Tone } from "#cli/terminal.ts";
 import { oneLine } from "#cli/text-table.ts";
-import type { Finding } from "./finding.ts";
+import type { Finding } from "#core/problems/finding.ts";
 
 const tones: Readonly<Record<Finding["state"], Tone>> = {
   ok: "green",
@@ -12,6 +12,18 @@ const tones: Readonly<Record<Finding["state"], Tone>> = {
 
 export const findingsInWords = (findings: readonly Finding[], terminal: Terminal): string =>
   findings.map((finding) => line(finding, terminal)).join("");
+
+/** Repeats what is wrong, because the list is longer than a screen. */
+export function summaryOf(findings: readonly Finding[], terminal: Terminal): string {
+  const [problems, warnings] = (["problem", "warning"] as const).map((state) =>
+    findings.filter((finding) => finding.state === state),
+  );
+  const count = (word: string, { length }: readonly Finding[] = []): string =>
+    `${length === 0 ? "no" : length} ${word}${length === 1 ? "" : "s"}`;
+  const total = `Summary: ${count("problem", problems)}, ${count("warning", warnings)}`;
+  const wrong = [...(warnings ?? []), ...(problems ?? [])];
+  return `\n${terminal.colour("bold", total)}\n${findingsInWords(wrong, terminal)}`;
+}
 
 function line(
   { check, state, detail, symptom, remedy, skipped }: Finding,

@@ -2,8 +2,10 @@
 
 import type { Config } from "#config/load.ts";
 import type { DhcpListener } from "./dhcp-listeners.ts";
-import { type Finding, ok, skipped, problem, symptoms, warning } from "./finding.ts";
+import { problem, warning } from "./finding.ts";
 import type { DoctorConfig, MachineFacts } from "./machine-facts.ts";
+import { type Finding, findingOf, ok, skipped } from "#core/problems/finding.ts";
+import { SYMPTOMS } from "#core/problems/row.ts";
 
 /** Without nft the broker serves, and two things are not held back. */
 export function checkNft(
@@ -12,11 +14,10 @@ export function checkNft(
 ): Finding {
   const check = "guest ports";
   if (nft) return ok(check, "nft is installed");
-  const missing = "nft is not installed";
   const flood = "one bridge port can block DHCP for all others";
   const risk =
     guestMacCheck === false ? flood : `${flood}, and VMs can send with another VM's MAC or address`;
-  return warning(check, `${missing}: ${risk}`, "apt-get install nftables");
+  return findingOf("guest ports", { risk });
 }
 
 /** A problem only if the check was asked for by name. */
@@ -27,20 +28,18 @@ export function checkGuestMacs(
   const check = "guest mac check";
   if (guestMacCheck === false) return ok(check, "is off");
   if (nft) return ok(check, "nft is installed");
-  const remedy = "apt-get install nftables, or set --guest-mac-check=false";
-  return (guestMacCheck === true ? problem : warning)(check, "nft is not installed", remedy);
+  return { ...findingOf(check), state: guestMacCheck === true ? "problem" : "warning" };
 }
 
 /** A firewall that somebody set up may be wanted so: without DHCP nothing works, the rest is told. */
 export function checkOtherFirewalls({ firewallDrops: drops }: MachineFacts): readonly Finding[] {
   const check = "other firewalls";
-  if (typeof drops === "string")
-    return [warning(check, `their rules cannot be read: ${drops}`, "run doctor as root")];
+  if (typeof drops === "string") return [findingOf("other firewalls/unreadable", { cause: drops })];
   if (drops.length === 0) return [ok(check, "drop nothing that VMs need")];
   return drops.map(({ kind, what, where, remedy }) =>
     kind === "dhcp"
-      ? problem(check, `${what} are dropped: ${where}`, remedy, symptoms.noLease)
-      : warning(check, `${what} are dropped: ${where}`, remedy, symptoms.acrossHosts),
+      ? problem(check, `${what} are dropped: ${where}`, remedy, SYMPTOMS.noLease)
+      : warning(check, `${what} are dropped: ${where}`, remedy, SYMPTOMS.acrossHosts),
   );
 }
 
@@ -49,12 +48,7 @@ export function checkOtherServers({ rogueServers }: MachineFacts): Finding {
   if (rogueServers === undefined) return skipped(check, "the broker is down");
   if (rogueServers.length === 0) return ok(check, "none answers on the bridge");
   const told = rogueServers.map(({ server, mac, port }) => `${server} (${mac}, port ${port})`);
-  return warning(
-    check,
-    `another server answers on the bridge: ${told.join(", ")}`,
-    "stop it, or take its port off the bridge; its addresses are not routed",
-    symptoms.wrongSubnet,
-  );
+  return findingOf(check, { servers: told });
 }
 
 /** A server that is bound to another link alone does not disturb ours. */
@@ -76,18 +70,13 @@ export function checkDhcpPort(
   );
   if (others.length === 0) return ok(check, "no other DHCP server listens on it");
   const own = runs ? undefined : others.find(({ isBroker }) => isBroker === true);
-  if (own !== undefined)
-    return problem(
-      check,
-      `cocoon-net runs (process ${own.process}), but does not answer on its socket`,
-      "systemctl restart cocoon-net; if it was started with another --socket, pass that one",
-    );
-  const cause = `${others.map(listenerInWords).join(", ")} listens on UDP port 67`;
-  const remedy =
-    "stop it, or bind it to its own interfaces (dnsmasq: interface= with bind-interfaces); `ss -lunp sport = :67` lists it";
-  return runs
-    ? warning(check, `${cause} of the bridge too`, remedy, symptoms.wrongSubnet)
-    : problem(check, cause, remedy, symptoms.noLease);
+  if (own?.process !== undefined)
+    return brokerState === "stale"
+      ? skipped(check, "the broker hangs")
+      : findingOf("dhcp port/own", { process: own.process });
+  const programs = others.map(listenerInWords);
+  const taken = findingOf("dhcp port/taken", { programs, where: runs ? " of the bridge too" : "" });
+  return runs ? { ...taken, state: "warning", symptom: SYMPTOMS.wrongSubnet } : taken;
 }
 
 const listenerInWords = ({ program, process }: DhcpListener): string =>

@@ -6,10 +6,10 @@ import { containerChain } from "#conflist/conflist.ts";
 import { readRuntimeFolders } from "#conflist/runtime-config.ts";
 import { guestAddresses, parsePrefix } from "#core/address/prefix.ts";
 import { type KubeletFacts, kubeletWarnings } from "#core/kubelet-warnings.ts";
+import { type Finding, asFinding, findingOf } from "#core/problems/finding.ts";
 import type { Config } from "#config/load.ts";
 import { hostRoot, isInImage } from "#state/image.ts";
 import type { PoolFile } from "#state/pool-file.ts";
-import { type Finding, problem, warning } from "./finding.ts";
 
 type Pool = Pick<PoolFile, "platform" | "subnet" | "blocks"> & Partial<Pick<PoolFile, "ips">>;
 
@@ -25,16 +25,18 @@ export async function checkKubelet(
   const findings: Finding[] = [];
   // On a host, --cni-bin-dir names the folder of a runtime that we do not know.
   if (config.cniBinDir === undefined || isInImage())
-    findings.push(...(await checkRuntimePlugins(root, kubelet === undefined ? warning : problem)));
+    findings.push(
+      ...(await checkRuntimePlugins(root, kubelet === undefined ? "warning" : "problem")),
+    );
   // A broker that follows the Nodes reports these itself.
   const isReported = config.kubernetes && config.store === undefined && pool?.platform === "local";
   if (kubelet !== undefined && pool !== undefined && !isReported)
-    for (const { what, why, next } of kubeletWarnings(kubelet, sizeOf(pool)))
-      findings.push(warning("kubelet", why, next, what));
+    for (const report of kubeletWarnings(kubelet, sizeOf(pool)))
+      findings.push(asFinding("kubelet", report));
   return findings;
 }
 
-async function checkRuntimePlugins(root: string, report: typeof problem): Promise<Finding[]> {
+async function checkRuntimePlugins(root: string, state: Finding["state"]): Promise<Finding[]> {
   // The check "cni plugins" reports an unreadable configuration.
   const [runtime] = await readRuntimeFolders(root).catch(() => []);
   const folders = runtime?.searched ?? [];
@@ -43,11 +45,9 @@ async function checkRuntimePlugins(root: string, report: typeof problem): Promis
     folders.some((folder) => orUndefined(() => lstatSync(join(root, folder, plugin))));
   const missing = containerChain.filter((plugin) => !has(plugin)).join(" and ");
   if (folders.length === 0 || missing === "") return [];
-  const remedy = isInImage()
-    ? `set the DaemonSet's volume "plugins" to ${folders[0]}`
-    : `copy ${missing} to ${folders[0]}, or name their folder in the runtime's configuration`;
-  const detail = `the container runtime looks only in ${folders.join(" and ")}, which lacks ${missing}`;
-  return [report("runtime's plugins", detail, remedy, "pods stay in ContainerCreating")];
+  const why = `the container runtime looks only in ${folders.join(" and ")}, which lacks ${missing}`;
+  const key = isInImage() ? "runtime's plugins/volume" : "runtime's plugins/copy";
+  return [{ ...findingOf(key, { why, missing, folder: folders[0] ?? "" }), state }];
 }
 
 /** The kubelet of this network namespace. Its flags override its config file. */

@@ -39,7 +39,7 @@ export interface MachineFacts {
   /** What guests need and firewalls of this host drop; in words why that could not be read. */
   readonly firewallDrops: readonly FirewallDrop[] | string;
   /** Commands that remove what the Go version left. */
-  readonly goLeftovers: readonly string[];
+  readonly goLeftovers: readonly string[][];
   /** IPv4 addresses of the bridge as 10.88.100.1/24; undefined when there is no such link. */
   readonly bridgeAddresses: readonly string[] | undefined;
   readonly bridgePorts: readonly string[];

@@ -3,17 +3,15 @@
 import { parseIp } from "#core/address/address.ts";
 import { toBrokerError } from "#core/errors.ts";
 import { containsIp, parsePrefix, prefixSize } from "#core/address/prefix.ts";
+import { type Finding, findingOf, ok } from "#core/problems/finding.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
 import { leftOut } from "#state/left-out.ts";
 import type { PoolFile } from "#state/pool-file.ts";
-import { type Finding, ok, problem, symptoms, warning } from "./finding.ts";
 import type { DoctorConfig, MachineFacts } from "./machine-facts.ts";
 import { isSecondary } from "./uplink-checks.ts";
 
 /** Larger whole-subnet pools leave `ips` out of pool.json, which the Go version needs. */
 const GO_LIMIT = 4_096n;
-const RIGHT_SUBNET =
-  "if pool.json names the wrong subnet, replace it: cocoon-net init or adopt with the right --subnet (teardown first)";
 
 export function checkBridge(
   { bridgeAddresses, bridgePorts, pool }: MachineFacts,
@@ -31,18 +29,9 @@ export function checkBridge(
   if (first !== undefined && first === `${pool?.gateway}/32` && more.length === 0)
     return ok(name, "is cocoon-net's");
   if (pool !== undefined && more.length === 0 && first?.split("/")[0] === pool.gateway)
-    return problem(
-      name,
-      `has ${first}, and pool.json says ${wanted}`,
-      `restart the broker if pool.json is right; ${RIGHT_SUBNET}`,
-      symptoms.wrongSubnet,
-    );
-  return problem(
-    name,
-    `belongs to another program, or pool.json names another subnet: addresses ${bridgeAddresses.join(" ") || "none"}, ports ${bridgePorts.join(" ") || "none"}${wanted === undefined ? "" : `; pool.json says ${wanted}`}`,
-    `choose another name with --bridge; ${RIGHT_SUBNET}`,
-    symptoms.noLease,
-  );
+    return { ...findingOf("bridge/length", { found: first, wanted: wanted ?? "" }), check: name };
+  const found = `addresses ${bridgeAddresses.join(" ") || "none"}, ports ${bridgePorts.join(" ") || "none"}${wanted === undefined ? "" : `; pool.json says ${wanted}`}`;
+  return { ...findingOf("bridge/foreign", { found }), check: name };
 }
 
 /** As the bridge has it: 10.88.100.1/24. */
@@ -62,14 +51,7 @@ export function checkServedPool({ pool, served: found }: MachineFacts): readonly
     `${pool.subnet}, gateway ${pool.gateway}`,
   ];
   if (now === recorded) return [ok(check, "the broker serves the pool in pool.json")];
-  return [
-    problem(
-      check,
-      `the broker serves ${now}, and pool.json says ${recorded}`,
-      `systemctl restart cocoon-net if pool.json is right; ${RIGHT_SUBNET}`,
-      symptoms.wrongSubnet,
-    ),
-  ];
+  return [findingOf(check, { served: now, recorded })];
 }
 
 /** A pool that is half made is not served. */
@@ -81,65 +63,34 @@ export function checkProvisioning({ pool }: MachineFacts): readonly Finding[] {
     if (recorded === undefined) return [];
     if (recorded.state === "provisioning" || recorded.state === "removing") {
       const command = recorded.state === "removing" ? "teardown" : "init";
-      return [
-        problem(
-          check,
-          `cocoon-net ${command} was interrupted, so the pool cannot be used`,
-          `run cocoon-net ${command} again: it resumes where it stopped`,
-          symptoms.noLease,
-        ),
-      ];
+      return [findingOf("provisioning/interrupted", { command })];
     }
     if (recorded.degraded.length === 0) return [ok(check, recorded.state)];
-    return [
-      warning(
-        check,
-        `less than asked for: ${recorded.degraded.join("; ")}`,
-        "remove the cause, then run cocoon-net init again",
-      ),
-    ];
+    return [findingOf("provisioning/degraded", { causes: recorded.degraded.join("; ") })];
   } catch (thrown) {
     const { message, hint } = toBrokerError(thrown);
-    return [problem(check, message, hint)];
+    return [findingOf("provisioning/unreadable", { why: message, hint })];
   }
 }
 
 export function checkPoolFile(facts: MachineFacts, config: DoctorConfig): Finding {
   const { pool, poolFault, addresses } = facts;
-  if (poolFault !== undefined)
-    return problem("pool", poolFault, "correct the file, or replace it with cocoon-net adopt");
-  if (pool === undefined)
-    return problem(
-      "pool",
-      `${config.poolFile} does not exist`,
-      "cocoon-net init in a cloud; without one cocoon-net adopt --platform local --subnet <cidr> --manage-iptables",
-    );
+  if (poolFault !== undefined) return findingOf("pool/invalid", { why: poolFault });
+  if (pool === undefined) return findingOf("pool/missing", { file: config.poolFile });
   const subnet = parsePrefix(pool.subnet);
   if (subnet === undefined || !containsIp(subnet, pool.gateway))
-    return problem(
-      "pool",
-      `the gateway ${pool.gateway} is not in ${pool.subnet}`,
-      "replace pool.json with cocoon-net adopt",
-    );
+    return findingOf("pool/invalid", {
+      why: `the gateway ${pool.gateway} is not in ${pool.subnet}`,
+    });
   const clash = addresses.find(
     ({ nic, ip }) =>
       nic !== config.bridge && !isSecondary(facts, nic) && containsText(pool.subnet, ip),
   );
-  if (clash !== undefined)
-    return problem(
-      "pool",
-      `${pool.subnet} holds ${clash.ip}, which is in use on ${clash.nic}`,
-      "adopt with another --subnet",
-    );
+  if (clash !== undefined) return findingOf("pool/in-use", { subnet: pool.subnet, ...clash });
   const passedOver = leftOut(pool);
-  if (passedOver !== "")
-    return warning("pool", passedOver, "correct pool.json, then systemctl restart cocoon-net");
+  if (passedOver !== "") return findingOf("pool/left-out", { why: passedOver });
   if (pool.platform === "local" && pool.ips === undefined && prefixSize(subnet) > GO_LIMIT)
-    return warning(
-      "pool",
-      `${pool.subnet} has more than ${GO_LIMIT} addresses and pool.json does not list them`,
-      "fine here; the Go version cannot use this file",
-    );
+    return findingOf("pool/unlisted", { subnet: pool.subnet, limit: String(GO_LIMIT) });
   return ok("pool", `${pool.subnet}, gateway ${pool.gateway}`);
 }
 

@@ -3,8 +3,8 @@
 import { existsSync, globSync, realpathSync } from "node:fs";
 import { join } from "node:path";
 import { hasSourceNat } from "#broker/offline/source-nat.ts";
-import { type Finding, ok, problem, warning } from "#cli/doctor/finding.ts";
 import { asError } from "#core/errors.ts";
+import { type Finding, findingOf, ok } from "#core/problems/finding.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { readBoundedSync } from "#state/read-bounded.ts";
 import { BROKER_UNIT, SYSTEMD_RUNS, UNIT_FOLDER } from "./units.ts";
@@ -12,7 +12,6 @@ import { BROKER_UNIT, SYSTEMD_RUNS, UNIT_FOLDER } from "./units.ts";
 const UNIT = `${BROKER_UNIT}.service`;
 const UNIT_FOLDERS = [UNIT_FOLDER, "/usr/local/lib/systemd/system", "/usr/lib/systemd/system"];
 const MAX_UNIT_BYTES = 1_048_576;
-const ENABLE = `systemctl enable --now ${BROKER_UNIT}`;
 
 export async function checkHost(
   pool: PoolFile | undefined,
@@ -28,26 +27,15 @@ function checkUnit(): readonly Finding[] {
   const check = "start at boot";
   const file = UNIT_FOLDERS.map((folder) => join(folder, UNIT)).find((path) => existsSync(path));
   if (file === undefined)
-    return existsSync(SYSTEMD_RUNS)
-      ? [warning(check, `${UNIT} is not installed`, `cocoon-net install && ${ENABLE}`)]
-      : [];
-  if (realpathSync(file) === "/dev/null")
-    return [
-      problem(
-        check,
-        `${UNIT} is masked`,
-        `systemctl unmask ${BROKER_UNIT} && cocoon-net install && ${ENABLE}`,
-      ),
-    ];
+    return existsSync(SYSTEMD_RUNS) ? [findingOf("start at boot/missing")] : [];
+  if (realpathSync(file) === "/dev/null") return [findingOf("start at boot/masked")];
   const text = readBoundedSync(file, MAX_UNIT_BYTES) ?? "";
   const [, quoted, plain] = /^ExecStart=(?:"(\/[^"]+)"|(\/\S+))/m.exec(text) ?? [];
   const command = (quoted ?? plain)?.replaceAll("%%", "%");
   if (command !== undefined && !existsSync(command))
-    return [problem(check, `${UNIT} runs ${command}, which does not exist`, "cocoon-net install")];
+    return [findingOf("start at boot/no-program", { command })];
   if (globSync(`*.{wants,requires}/${UNIT}`, { cwd: UNIT_FOLDER }).length === 0)
-    return [
-      warning(check, `${UNIT} is not enabled`, ENABLE, "after a reboot, nothing gets an address"),
-    ];
+    return [findingOf("start at boot/disabled")];
   return [ok(check, `${UNIT} is enabled`)];
 }
 
@@ -56,18 +44,8 @@ async function checkOutbound({ subnet, gateway, manageIptables }: PoolFile): Pro
   try {
     if (await hasSourceNat(gateway)) return ok(check, `a NAT rule covers ${subnet}`);
   } catch (thrown) {
-    return warning(
-      check,
-      `cannot read the NAT rules: ${asError(thrown).message}`,
-      "run doctor as root",
-    );
+    return findingOf("outbound traffic/unreadable", { cause: asError(thrown).message });
   }
-  return warning(
-    check,
-    `no NAT rule was found for ${subnet}; that is fine only if your network routes this subnet`,
-    manageIptables === false
-      ? `cocoon-net adopt --manage-iptables && systemctl restart ${BROKER_UNIT}`
-      : `systemctl restart ${BROKER_UNIT}; if that does not help, install iptables and leave out --skip-iptables`,
-    "VMs and containers cannot reach other hosts",
-  );
+  const key = manageIptables === false ? "outbound traffic/unmanaged" : "outbound traffic/skipped";
+  return findingOf(key, { subnet });
 }

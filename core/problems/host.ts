@@ -1,6 +1,6 @@
 // The table's rows for the broker's process, its disk, its settings and the host's network.
 
-import { CHECK_DISK, RELOAD, RESTART, RETRIES, type Rows } from "./row.ts";
+import { CHECK_DISK, RELOAD, RESTART, RETRIES, type Rows, START } from "./row.ts";
 
 const FLUSHED = "the firewall was flushed, and the broker restores only its own rules";
 const UNUSED = "if it is no longer in use, restart the broker; otherwise";
@@ -9,6 +9,12 @@ const IDLE = "The setting {key} has no effect";
 
 export const HOST_PROBLEMS = {
   "not-serving": { ...NO_ADDRESSES, run: "journalctl -u cocoon-net -p warning" },
+  "not-serving/stopped": {
+    ...NO_ADDRESSES,
+    advice: "name the broker's socket with --socket, or start the broker",
+    run: START,
+  },
+  "not-serving/hangs": { ...NO_ADDRESSES, run: RESTART },
   "disk-full": {
     severity: "problem",
     what: "The disk of the state folder is full",

@@ -40,6 +40,16 @@ export const START = "systemctl enable --now cocoon-net";
 export const RETRIES = "remove that cause; the broker tries again by itself";
 export const CHECK_DISK = "check that the state folder's disk has space and is writable";
 
+/** What people complain of. */
+export const SYMPTOMS = {
+  acrossHosts: "VMs answer on their own host, and not from other hosts",
+  noLease: "VMs get no DHCP lease",
+  unreachable: "VMs have an address, and cannot be reached from other hosts",
+  wrongSubnet: "VMs get addresses of the wrong subnet, or none",
+  noRoom: "init ends with InsufficientIpInSubnet, or with fewer addresses than asked for",
+  rangeTooSmall: "init refuses --subnet: the secondary range does not cover it",
+} as const;
+
 export const fill = (text: string, facts: Facts): string =>
   text.replaceAll(/\{(\w+)\}/g, (_, name: string) => [facts[name] ?? []].flat().join(", "));
 
@@ -62,20 +72,19 @@ function argumentsOf(word: string, facts: Facts): { value: string; shown: string
   return values.map((value) => ({ value, shown: shellWord(value) }));
 }
 
-/** One remedy that runs the commands of all. Only the first may have advice. */
-export const joinRemedies = (remedies: readonly Remedy[]): Remedy => ({
-  next: remedies.map(({ next }) => next).join(" && "),
-  commands: remedies.flatMap(({ commands }) => commands),
-});
+/** One remedy that runs the commands of all, after the advice of the first. */
+export function joinRemedies([first, ...more]: readonly [Remedy, ...Remedy[]]): Remedy {
+  const added = more.flatMap(({ commands }) => commands);
+  const lines = added.map((words) => words.map(shellWord).join(" "));
+  return { next: [first.next, ...lines].join(" && "), commands: [...first.commands, ...added] };
+}
 
-/** The remedy for another kind of host, such as a pod. `rewrite` only replaces commands that have no quoted arguments. */
-export const rewriteRemedy = (
-  { next, commands = [] }: { readonly next: string; readonly commands?: string[][] | undefined },
+/** The commands for another kind of host, such as a pod. `rewrite` must only replace commands without quoted arguments. */
+export const rewriteCommands = (
+  commands: readonly string[][],
   rewrite: (text: string) => string,
-): Remedy => ({
-  next: rewrite(next),
-  commands: commands.map((words) => {
+): string[][] =>
+  commands.map((words) => {
     const line = words.join(" ");
     return rewrite(line) === line ? words : rewrite(line).split(" ");
-  }),
-});
+  });

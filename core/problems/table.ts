@@ -8,6 +8,7 @@ import { HOST_PROBLEMS } from "./host.ts";
 import { KUBERNETES_PROBLEMS } from "./kubernetes.ts";
 import { POOL_PROBLEMS } from "./pool.ts";
 import { PORT_PROBLEMS } from "./ports.ts";
+import { PROVISION_PROBLEMS } from "./provision.ts";
 import {
   type Fact,
   type Remedy,
@@ -30,6 +31,7 @@ export const PROBLEMS = {
   ...KUBERNETES_PROBLEMS,
   ...POOL_PROBLEMS,
   ...PORT_PROBLEMS,
+  ...PROVISION_PROBLEMS,
   ...STORE_PROBLEMS,
   ...TRAFFIC_PROBLEMS,
 };
@@ -74,7 +76,7 @@ function reportOf(row: Row, facts: object | undefined): Report {
 /** For a problem that has several remedies, each in a row of its own. */
 export function remedyOf<Key extends ProblemKey>(
   key: Key,
-  ...facts: Given<Exclude<FactsOf<Key>, "why">>
+  ...facts: Given<NamesIn<Table[Key][keyof Table[Key] & ("advice" | "run")]>>
 ): Remedy;
 export function remedyOf(key: ProblemKey, facts: object = {}): Remedy {
   return fillRemedy(PROBLEMS[key], { ...facts });

@@ -1,22 +1,22 @@
 // What `cocoon-net pools check` says: entries that make no sense, and books that do not agree with themselves.
 
-import type { StoreFinding } from "#cluster/store-finding.ts";
 import { differences } from "#core/ipam/audit.ts";
 import { unclaimedDifferences } from "#core/ipam/unclaimed-ranges.ts";
+import type { Finding } from "#core/problems/finding.ts";
 import type { View } from "./view.ts";
 
 /** Lines of one answer. */
 const MAX_FINDINGS = 1_000;
 
-export function checkBooks({ books, nonsense }: View): readonly StoreFinding[] {
-  const unread = nonsense.entries().map(([key, { fault }]): StoreFinding => ({
+export function checkBooks({ books, nonsense }: View): readonly Finding[] {
+  const unread = nonsense.entries().map(([key, { fault }]): Finding => ({
     check: key,
     state: "problem",
     detail: `the entry is invalid: ${fault}`,
     remedy: "correct it in the store, or delete it if its addresses are unused (docs/pools.md)",
   }));
   const all = [...unclaimedDifferences(books), ...differences(books).take(MAX_FINDINGS)];
-  const wrong = all.map(({ what, wrong: detail, remedy }): StoreFinding => ({
+  const wrong = all.map(({ what, wrong: detail, remedy }): Finding => ({
     check: what,
     state: "problem",
     detail,

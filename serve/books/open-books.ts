@@ -1,10 +1,10 @@
 // Pools, claims and allocations in a central store.
 
 import type { CentralStore } from "#cluster/central-store.ts";
-import type { StoreFinding } from "#cluster/store-finding.ts";
 import type { BrokerError } from "#core/errors.ts";
 import { clusterBlockIn } from "#core/ipam/cluster-claims.ts";
 import type { Clock } from "#core/ports.ts";
+import type { Finding } from "#core/problems/finding.ts";
 import type { Answer, Changes, Item, Objects, Version } from "#serve/objects.ts";
 import { checkBooks } from "./check-books.ts";
 import { Follower } from "./follower.ts";
@@ -22,7 +22,7 @@ export interface BooksSurroundings {
 
 export interface OpenedBooks extends Objects {
   /** Whether the books agree with themselves; changes nothing. */
-  check(): Promise<readonly StoreFinding[]>;
+  check(): Promise<readonly Finding[]>;
 }
 
 /** Resolves once everything is read. The store stays the caller's to close, after the books. */

@@ -226,7 +226,7 @@ describe("store check", () => {
     const empty = await run("store check");
     expect(empty).toMatchObject({ code: 0 });
     expect(empty.out).toMatch(/^ok +latency: 20 transactions took/m);
-    expect(empty.out).toContain("remedy: create one with cocoon-net cluster init");
+    expect(empty.out).toContain("create one: cocoon-net cluster init");
     expect((await cluster.central.store.range("/", { limit: 1 })).entries).toEqual([]);
     await init();
     await cluster.put("/cocoon-net/nodes/a", "nonsense");

@@ -125,8 +125,9 @@ async function asSystemd(broker: BrokerProcess | undefined, command: string): Pr
       process.kill(broker.pid(), "SIGHUP");
       return "";
     case "systemctl restart cocoon-net":
-      // systemd sends SIGCONT after SIGTERM.
-      if (isRunning) await Promise.all([broker.stop(), process.kill(broker.pid(), "SIGCONT")]);
+      // systemd also sends SIGCONT.
+      if (isRunning) process.kill(broker.pid(), "SIGCONT");
+      await broker.stop();
       await broker.start();
       return "";
     case "systemctl enable --now cocoon-net":

@@ -2,7 +2,7 @@
 
 import { BrokerError, asError } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
-import type { StoreFinding } from "#cluster/store-finding.ts";
+import { type Finding, findingOf, ok } from "#core/problems/finding.ts";
 import { judgeUsage } from "#cluster/store-usage.ts";
 import type { EtcdAddress } from "./address.ts";
 import { call } from "./call.ts";
@@ -10,7 +10,7 @@ import { connect, passwordOf } from "./connect.ts";
 import { isDenied } from "./failure.ts";
 import { createLogin } from "./login.ts";
 import { readMetrics } from "./metrics.ts";
-import { STATUS_REMEDY, usageByMetrics, usageReader } from "./usage.ts";
+import { usageByMetrics, usageReader } from "./usage.ts";
 import type { Response } from "./wire.ts";
 
 const LIMIT: Millis = 5 * SECOND;
@@ -19,11 +19,9 @@ const SOUND_PATCH: Readonly<Record<string, number>> = { "3.4": 22, "3.5": 6 };
 const OLDEST_MINOR = 4;
 
 type Status = Response<"Status">;
-type Judgement = Omit<StoreFinding, "check">;
-const ok = (detail: string): Judgement => ({ state: "ok", detail, remedy: "" });
 
 /** Throws when no member answers. */
-export async function inspectEtcdStore(address: EtcdAddress): Promise<readonly StoreFinding[]> {
+export async function inspectEtcdStore(address: EtcdAddress): Promise<readonly Finding[]> {
   const token = await tokenFor(address);
   const asked = await Promise.allSettled(
     address.members.map((member) => ask(address, member, token)),
@@ -39,19 +37,13 @@ export async function inspectEtcdStore(address: EtcdAddress): Promise<readonly S
   const fullest = answers.reduce((one, other) =>
     Number(other.dbSize) > Number(one.dbSize) ? other : one,
   );
+  const lacksLeader = answers.some(({ leader }) => leader === "0");
   return [
-    { check: "version", ...judgeVersions(answers) },
-    {
-      check: "members",
-      ...judgeMembers(
-        address,
-        silent,
-        answers.some(({ leader }) => leader === "0"),
-      ),
-    },
-    { check: "alarms", ...judgeAlarms(answers) },
-    { check: "space", ...judgeUsage(await usageReader(address)(fullest)) },
-    { check: "rights", ...judgeAccess(address) },
+    judgeVersions(answers),
+    judgeMembers(address, silent, lacksLeader),
+    judgeAlarms(answers),
+    judgeUsage(await usageReader(address)(fullest)),
+    judgeAccess(address),
   ];
 }
 
@@ -59,22 +51,18 @@ export async function inspectEtcdStore(address: EtcdAddress): Promise<readonly S
 async function inspectByMetrics(
   address: EtcdAddress,
   silent: readonly string[],
-): Promise<readonly StoreFinding[]> {
+): Promise<readonly Finding[]> {
   const read = await Promise.allSettled(address.members.map((one) => readMetrics(address, one)));
   const pages = read.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
   const versions = pages.flatMap(({ version }) => (version === undefined ? [] : { version }));
   const lacksLeader = pages.some(({ hasLeader }) => hasLeader === false);
-  const unknown: Judgement = {
-    state: "warning",
-    detail: "unknown: this etcd answers Status only to root",
-    remedy: STATUS_REMEDY,
-  };
+  const unknown = (check: string): Finding => ({ ...findingOf("version/hidden"), check });
   return [
-    { check: "version", ...(versions.length === 0 ? unknown : judgeVersions(versions)) },
-    { check: "members", ...judgeMembers(address, silent, lacksLeader) },
-    { check: "alarms", ...unknown },
-    { check: "space", ...(await usageByMetrics(address).then(judgeUsage, () => unknown)) },
-    { check: "rights", ...judgeAccess(address) },
+    versions.length === 0 ? unknown("version") : judgeVersions(versions),
+    judgeMembers(address, silent, lacksLeader),
+    unknown("alarms"),
+    await usageByMetrics(address).then(judgeUsage, () => unknown("space")),
+    judgeAccess(address),
   ];
 }
 
@@ -110,15 +98,11 @@ async function ask(
   }
 }
 
-function judgeVersions(answers: readonly Pick<Status, "version">[]): Judgement {
+function judgeVersions(answers: readonly Pick<Status, "version">[]): Finding {
   const versions = [...new Set(answers.map(({ version }) => version))];
   const unsound = versions.filter((version) => !isSound(version));
-  if (unsound.length === 0) return ok(`etcd ${versions.join(", ")}`);
-  return {
-    state: "problem",
-    detail: `etcd ${unsound.join(", ")} is too old, or has a bug that lets its members diverge`,
-    remedy: "install etcd 3.6, or the newest release of 3.5 or 3.4",
-  };
+  if (unsound.length === 0) return ok("version", `etcd ${versions.join(", ")}`);
+  return findingOf("version/etcd", { versions: unsound });
 }
 
 function isSound(version: string): boolean {
@@ -131,37 +115,18 @@ function judgeMembers(
   { members }: EtcdAddress,
   silent: readonly string[],
   lacksLeader: boolean,
-): Judgement {
-  if (lacksLeader)
-    return {
-      state: "problem",
-      detail: "its members have no leader",
-      remedy: "start members until more than half of them run",
-    };
-  if (silent.length === 0) return ok(`${members.length} asked, all answer`);
-  return {
-    state: "warning",
-    detail: `no answer from ${silent.join(", ")}`,
-    remedy: "start that member, or correct --store",
-  };
+): Finding {
+  if (lacksLeader) return findingOf("members/no-leader");
+  if (silent.length === 0) return ok("members", `${members.length} asked, all answer`);
+  return findingOf("members/silent", { members: silent });
 }
 
-function judgeAlarms(answers: readonly Status[]): Judgement {
+function judgeAlarms(answers: readonly Status[]): Finding {
   const alarms = [...new Set(answers.flatMap(({ errors }) => errors))];
-  if (alarms.length === 0) return ok("none");
-  return {
-    state: "problem",
-    detail: alarms.join(", "),
-    remedy:
-      "for NOSPACE compact and defragment etcd or raise its quota, then: etcdctl alarm disarm",
-  };
+  return alarms.length === 0 ? ok("alarms", "none") : findingOf("alarms", { why: alarms });
 }
 
-const judgeAccess = ({ login, tls }: EtcdAddress): Judgement =>
+const judgeAccess = ({ login, tls }: EtcdAddress): Finding =>
   login !== undefined || tls?.cert !== undefined
-    ? ok("this client authenticates")
-    : {
-        state: "warning",
-        detail: "any client that reaches this etcd can change every node's entries",
-        remedy: "turn on authentication, with the roles in docs/cluster.md",
-      };
+    ? ok("rights", "this client authenticates")
+    : findingOf("rights/etcd");

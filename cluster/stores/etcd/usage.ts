@@ -1,6 +1,7 @@
 // The size of etcd's database against its quota. etcd 3.6 reports the quota in Status; older releases only in /metrics.
 
 import { BrokerError } from "#core/errors.ts";
+import { remedyOf } from "#core/problems/table.ts";
 import { type StoreUsage, isFilling } from "#cluster/store-usage.ts";
 import type { EtcdAddress } from "./address.ts";
 import { readMetrics } from "./metrics.ts";
@@ -10,8 +11,6 @@ import type { Response } from "./wire.ts";
 const DEFAULT_QUOTA = 2 * 2 ** 30;
 const REMEDY =
   "compact and defragment etcd, and start it with --auto-compaction-retention=1h (docs/cluster.md)";
-export const STATUS_REMEDY =
-  "upgrade to etcd 3.5.32, 3.6.12 or later, which answer Status to every user";
 
 type Sizes = Pick<Response<"Status">, "dbSize" | "dbSizeQuota">;
 
@@ -43,7 +42,7 @@ export async function usageByMetrics(address: EtcdAddress): Promise<StoreUsage |
     throw new BrokerError(
       "unsupported",
       "this etcd answers Status only to root, and its /metrics cannot be read",
-      { hint: STATUS_REMEDY },
+      { hint: remedyOf("version/hidden").next },
     );
   });
 }

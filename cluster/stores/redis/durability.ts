@@ -2,6 +2,7 @@
 
 import type { BrokerError } from "#core/errors.ts";
 import { SECOND } from "#core/time.ts";
+import { remedyOf } from "#core/problems/table.ts";
 import type { Connection } from "./connection.ts";
 import { refused } from "./fault.ts";
 
@@ -29,9 +30,6 @@ const replicated = (replicas: number): readonly Rule[] =>
           holds: (value) => Number(value) >= replicas,
         },
       ];
-
-export const SETTINGS_REMEDY =
-  "set that in its configuration (CONFIG SET, then CONFIG REWRITE), or in the provider's console";
 
 /** The settings that it lacks, as redis.conf words them; undefined where they may not be read. */
 export async function lackingSettings(
@@ -70,6 +68,6 @@ export async function weakness(
   if (lacking.length === 0) return undefined;
   return refused(
     `Redis at ${connection.server} could lose what it acknowledges: it lacks ${lacking.join(", ")}`,
-    SETTINGS_REMEDY,
+    remedyOf("durability/lacking").next,
   );
 }

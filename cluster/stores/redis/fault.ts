@@ -2,6 +2,7 @@
 
 import { ClientClosedError, ClientOfflineError, ErrorReply } from "redis";
 import { BrokerError, asError } from "#core/errors.ts";
+import { remedyOf } from "#core/problems/table.ts";
 
 /** First words of replies by which Redis says that it did nothing now, and may do it later. */
 const LATER = [
@@ -25,7 +26,6 @@ const REMEDIES: Readonly<Record<string, string>> = {
 };
 
 const OF_REDIS_CLUSTER = /^(MOVED|ASK|CLUSTERDOWN Hash slot not served)\b|in cluster mode/;
-export const USE_ONE_SERVER = "use a Redis with cluster-enabled no, alone or behind sentinels";
 
 /** The fault of a command that was to go to that server. */
 export function faultOf(thrown: unknown, server: string): BrokerError {
@@ -42,7 +42,7 @@ export function faultOf(thrown: unknown, server: string): BrokerError {
     if (OF_REDIS_CLUSTER.test(message))
       return refused(
         `Redis at ${server} is part of a Redis Cluster, which is not supported: ${message}`,
-        USE_ONE_SERVER,
+        remedyOf("mode").next,
         thrown,
       );
     const [word = ""] = message.split(" ", 1);

@@ -1,33 +1,20 @@
 // What `cocoon-net store check` can learn from a Redis itself.
 
 import { toBrokerError } from "#core/errors.ts";
-import type { StoreFinding } from "#cluster/store-finding.ts";
 import { SECOND } from "#core/time.ts";
+import { type Finding, findingOf, ok } from "#core/problems/finding.ts";
 import { type StoreUsage, judgeUsage } from "#cluster/store-usage.ts";
 import type { RedisAddress } from "./address.ts";
 import { connectTo, readAccess } from "./connection.ts";
-import { SETTINGS_REMEDY, lackingByInfo, lackingSettings } from "./durability.ts";
-import { USE_ONE_SERVER, refused } from "./fault.ts";
+import { lackingByInfo, lackingSettings } from "./durability.ts";
+import { refused } from "./fault.ts";
 import { findMaster } from "./master.ts";
 
 const LIMIT = 5 * SECOND;
 const OLDEST_RELEASE = 7;
 
-type Judgement = Omit<StoreFinding, "check">;
-const ok = (detail: string): Judgement => ({ state: "ok", detail, remedy: "" });
-const problem = (detail: string, remedy: string): Judgement => ({
-  state: "problem",
-  detail,
-  remedy,
-});
-const warning = (detail: string, remedy: string): Judgement => ({
-  state: "warning",
-  detail,
-  remedy,
-});
-
 /** Throws when nothing answers. */
-export async function inspectRedisStore(address: RedisAddress): Promise<readonly StoreFinding[]> {
+export async function inspectRedisStore(address: RedisAddress): Promise<readonly Finding[]> {
   const access = await readAccess(address);
   using connection = await connectTo(await findMaster(address, access, 0), access);
   const [info] = await connection.send([["INFO"]], LIMIT);
@@ -38,59 +25,34 @@ export async function inspectRedisStore(address: RedisAddress): Promise<readonly
   ];
   const lacking = shown.length === 0 ? configured : [...new Set([...(configured ?? []), ...shown])];
   return [
-    { check: "version", ...judgeVersion(fact("redis_version")) },
-    { check: "durability", ...judgeSettings(lacking) },
-    { check: "disk", ...judgeDisk(fact("aof_last_write_status")) },
-    { check: "memory", ...judgeUsage(usageIn(info)) },
-    ...(fact("cluster_enabled") === "1"
-      ? [
-          {
-            check: "mode",
-            ...warning(
-              "this server is part of a Redis Cluster: the store stops when its slot moves",
-              USE_ONE_SERVER,
-            ),
-          },
-        ]
-      : []),
+    judgeVersion(fact("redis_version")),
+    judgeSettings(lacking),
+    judgeDisk(fact("aof_last_write_status")),
+    { ...judgeUsage(usageIn(info)), check: "memory" },
+    ...(fact("cluster_enabled") === "1" ? [findingOf("mode")] : []),
     ...(address.replicas === 0
       ? []
-      : [
-          {
-            check: "replicas",
-            ...judgeReplicas(Number(fact("connected_slaves")), address.replicas),
-          },
-        ]),
-    {
-      check: "rights",
-      ...warning(
-        "Redis has no rights on single fields: any user that may write can change every node's entries",
-        "give readers a user without @write; use etcd where a stolen node must not harm others",
-      ),
-    },
+      : [judgeReplicas(Number(fact("connected_slaves")), address.replicas)]),
+    findingOf("rights/redis"),
   ];
 }
 
-const judgeVersion = (version: string): Judgement =>
+const judgeVersion = (version: string): Finding =>
   Number.parseInt(version, 10) >= OLDEST_RELEASE
-    ? ok(`Redis ${version}`)
-    : problem(`Redis ${version} has no functions`, `install Redis ${OLDEST_RELEASE} or newer`);
+    ? ok("version", `Redis ${version}`)
+    : findingOf("version/redis", { version, oldest: OLDEST_RELEASE });
 
-function judgeSettings(lacking: readonly string[] | undefined): Judgement {
-  if (lacking === undefined)
-    return warning(
-      "its settings are hidden from this user",
-      "check that its configuration has appendfsync always",
-    );
+function judgeSettings(lacking: readonly string[] | undefined): Finding {
+  if (lacking === undefined) return findingOf("durability/hidden");
   return lacking.length === 0
-    ? ok("keeps what it acknowledges")
-    : problem(`could lose what it acknowledges: it lacks ${lacking.join(", ")}`, SETTINGS_REMEDY);
+    ? ok("durability", "keeps what it acknowledges")
+    : findingOf("durability/lacking", { settings: lacking });
 }
 
-const judgeDisk = (status: string): Judgement =>
+const judgeDisk = (status: string): Finding =>
   status === "ok" || status === ""
-    ? ok("its last write succeeded")
-    : problem(`its last write ended with ${status}`, "check its disk and its log");
+    ? ok("disk", "its last write succeeded")
+    : findingOf("disk", { status });
 
 function factsIn(info: unknown): (name: string) => string {
   const lines = [...String(info).matchAll(/^(\w+):(.*?)\r?$/gm)];
@@ -120,25 +82,10 @@ export async function refuseUnfitRedis(address: RedisAddress): Promise<void> {
  * Of a master and its replicas, those that have a change and those that would serve behind another master must share one: else both
  * halves of a split answer. Even then sentinels that reach none of the former may choose a master without the change.
  */
-function judgeReplicas(count: number, wanted: number): Judgement {
-  if (count < wanted)
-    return problem(
-      `${count} follow the master, ${wanted} must have each change`,
-      "start the others",
-    );
-  const found = `${count} follow the master, and ${wanted} of them must have each change`;
-  const raise = (to: number): string =>
-    `write ?replicas=${to} in --store on every node, and set min-replicas-to-write ${to} on every server`;
+function judgeReplicas(count: number, wanted: number): Finding {
+  if (count < wanted) return findingOf("replicas/missing", { count, wanted });
   const majority = Math.floor((count + 1) / 2);
-  if (wanted < majority)
-    return problem(
-      `${found}: after a split two masters could give different answers`,
-      raise(majority),
-    );
-  if (wanted < count)
-    return warning(
-      `${found}: a change is lost when one of the others becomes the master`,
-      `${raise(count)}; writes then stop while a replica is down`,
-    );
-  return ok(found);
+  if (wanted < majority) return findingOf("replicas/minority", { count, wanted, needed: majority });
+  if (wanted < count) return findingOf("replicas/some", { count, wanted, needed: count });
+  return ok("replicas", `${count} follow the master, and ${wanted} of them must have each change`);
 }

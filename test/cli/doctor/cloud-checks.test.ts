@@ -48,6 +48,7 @@ describe("the cloud's side", () => {
         state: "problem",
         detail: "thing: one by pool.json, other in the cloud",
         remedy: "do",
+        commands: [],
       },
     ]);
   });

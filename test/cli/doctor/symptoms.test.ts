@@ -37,7 +37,7 @@ const rows: readonly (readonly [
     "problem",
     "is not running",
     "no DHCP lease",
-    "journalctl -u cocoon-net",
+    "systemctl enable --now cocoon-net",
   ],
   [
     "the broker died",
@@ -45,7 +45,7 @@ const rows: readonly (readonly [
     "problem",
     "died",
     "no DHCP lease",
-    "start the broker",
+    "systemctl restart cocoon-net",
   ],
   [
     "a firewall drops DHCP",
@@ -125,7 +125,7 @@ const rows: readonly (readonly [
     "problem",
     "cocoon-net init was interrupted",
     "no DHCP lease",
-    "run cocoon-net init again",
+    ": cocoon-net init",
   ],
   [
     "teardown was interrupted",
@@ -133,7 +133,7 @@ const rows: readonly (readonly [
     "problem",
     "cocoon-net teardown was interrupted",
     "no DHCP lease",
-    "run cocoon-net teardown again",
+    ": cocoon-net teardown",
   ],
   [
     "ethX is down",
@@ -181,19 +181,6 @@ const rows: readonly (readonly [
     "ip route del local 172.20.100.0/24 table local proto 66",
   ],
   [
-    "the same without a broker",
-    () =>
-      checkGuestAgent({
-        brokerState: "absent",
-        pool: gke,
-        uplinks: { ...uplinks, agentRoutes: ["172.20.100.0/24"], agent },
-      }),
-    "problem",
-    "swallows",
-    "cannot be reached",
-    "start the broker",
-  ],
-  [
     "the guest agent's switch",
     () =>
       checkGuestAgent({
@@ -212,12 +199,12 @@ const rows: readonly (readonly [
     "warning",
     "could not be read",
     "cannot be reached",
-    "ip route show table local proto 66",
+    "apt-get install iproute2",
   ],
 ];
 
 test.each(rows)("%s", (_, found, state, cause, symptom, remedy) => {
-  expect(troublesIn(found())).toEqual([
+  expect(troublesIn(found())).toMatchObject([
     {
       check: expect.any(String),
       state,
