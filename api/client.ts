@@ -16,6 +16,9 @@ import {
   vmAnswer,
   vmReleaseAnswer,
   vmsAnswer,
+  type ImportAnswer,
+  type ImportRequest,
+  importAnswer,
 } from "./vms.ts";
 import {
   RECENT_TOLD,
@@ -72,6 +75,7 @@ export interface ApiClient {
   reserve(request: ReservationRequest): Promise<ReservationAnswer>;
   unreserve(ip: string): Promise<ReservationAnswer>;
   vms(): Promise<readonly VmAnswer[]>;
+  importHosts(request: ImportRequest): Promise<ImportAnswer>;
   setVm(name: string, request: VmRequest): Promise<VmAnswer>;
   removeVm(name: string): Promise<VmAnswer>;
   releaseVm(name: string): Promise<VmReleaseAnswer>;
@@ -134,6 +138,8 @@ export function createApiClient(socketPath: string): ApiClient {
     unreserve: (ip) =>
       call(reservationAnswer, "DELETE", `/v1/reservations/${encodeURIComponent(ip)}`),
     vms: async () => (await call(vmsAnswer, "GET", "/v1/vms")).vms,
+    importHosts: (request) =>
+      call(importAnswer, "POST", "/v1/vms", { body: JSON.stringify(request) }),
     setVm: (name, request) =>
       call(vmAnswer, "PUT", `/v1/vms/${encodeURIComponent(name)}`, {
         body: JSON.stringify(request),

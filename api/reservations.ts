@@ -1,7 +1,7 @@
 // The wire format of /v1/reservations.
 
 import * as z from "zod/mini";
-import type { VmHandlers } from "./vms.ts";
+import type { ImportAnswer, VmHandlers } from "./vms.ts";
 
 /** `mac`, `vm` or both, or else `floating`. Without `ip` the broker chooses the address. */
 export const reservationRequest = z.object({
@@ -34,5 +34,6 @@ export interface ReservationHandlers {
   readonly vms: VmHandlers;
   list(): readonly ReservationAnswer[];
   add(body: unknown, send: (answer: ReservationAnswer) => Promise<void>): Promise<void>;
+  importHosts(body: unknown, send: (answer: ImportAnswer) => Promise<void>): Promise<void>;
   remove(ip: string, send: (answer: ReservationAnswer) => Promise<void>): Promise<void>;
 }

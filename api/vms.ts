@@ -24,6 +24,26 @@ export const vmsAnswer = z.object({ vms: z.array(vmAnswer) });
 export const vmReleaseAnswer = z.object({ name: z.string(), released: z.array(z.string()) });
 export type VmReleaseAnswer = z.infer<typeof vmReleaseAnswer>;
 
+export const MAX_IMPORTED_HOSTS = 4_096;
+const text = z.optional(z.string());
+
+export const importRequest = z.object({
+  hosts: z
+    .array(z.strictObject({ mac: text, ip: text, name: text }))
+    .check(z.maxLength(MAX_IMPORTED_HOSTS)),
+  dryRun: z.optional(z.boolean()),
+  /** Without it, one refused host stops the whole import. */
+  skipRefused: z.optional(z.boolean()),
+});
+export type ImportRequest = z.infer<typeof importRequest>;
+
+export const importAnswer = z.object({
+  imported: z.boolean(),
+  /** In the request's order. `result` is added, unchanged or refused. */
+  hosts: z.array(z.object({ result: z.string(), detail: text })),
+});
+export type ImportAnswer = z.infer<typeof importAnswer>;
+
 /** The broker's side. `send` resolves when the answer has left. */
 export interface VmHandlers {
   list(): readonly VmAnswer[];

@@ -7,8 +7,8 @@ import {
   type ReservationRequest,
   reservationRequest,
 } from "#api/reservations.ts";
-import { ipv4ToUint } from "#core/address/address.ts";
-import { siteOfPool, spareAddressFault } from "#core/address/node-site.ts";
+import { type Ip, ipv4ToUint } from "#core/address/address.ts";
+import { siteOfPool, spareAddressFault, staticHostFault } from "#core/address/node-site.ts";
 import type { Pool } from "#core/address/range.ts";
 import { decideReserve, decideUnreserve, describeUser, leasesOf } from "#core/decide/reserve.ts";
 import { decideFloat } from "#core/decide/static-address.ts";
@@ -16,10 +16,12 @@ import { decideReserveNamed, macsOfVm } from "#core/decide/vm-record.ts";
 import { BrokerError, hasCode } from "#core/errors.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import type { Reservation } from "#core/ledger/reservations.ts";
+import { isServed } from "#core/ledger/static-hosts.ts";
 import { isFloating, isStatic } from "#core/ledger/static-lease.ts";
 import { userOf } from "#core/ledger/vm.ts";
 import { shellWord } from "#core/shell-word.ts";
 import { isOfPool } from "#core/space/pool.ts";
+import { createHostImport } from "./import-hosts.ts";
 import { type VmHandlerOptions, createVmHandlers } from "./vm-handlers.ts";
 import { readIp, readList, readMac, readName } from "./vm-input.ts";
 
@@ -53,33 +55,42 @@ export function createReservationHandlers(options: ReservationOptions): Reservat
       );
   }
 
-  function single({ mac: text, vm, cluster, ...request }: ReservationRequest): Reserve {
+  async function single({
+    mac: text,
+    vm,
+    cluster,
+    ...request
+  }: ReservationRequest): Promise<Reserve> {
     const ip = request.ip === undefined ? undefined : readIp(request.ip);
     const name = vm === undefined ? undefined : readName(vm);
     const mac = text === undefined ? undefined : readMac(text);
+    const known = ip === undefined || isOfPool(pool, ip) ? undefined : await site();
+    const outsidePool = known && ((one: Ip) => staticHostFault(known, one));
     return () =>
       leasing.submit("RESERVE", (state) => {
         if (mac === undefined)
           return decideReserve(state, pool, {
             ip,
             cluster,
+            outsidePool,
             holder: { kind: "vm", name: name ?? "" },
           });
         return name === undefined
-          ? decideReserve(state, pool, { ip, holder: { kind: "mac", name: mac } })
-          : decideReserveNamed(state, pool, { ip, name, mac });
+          ? decideReserve(state, pool, { ip, outsidePool, holder: { kind: "mac", name: mac } })
+          : decideReserveNamed(state, pool, { ip, outsidePool, name, mac });
       });
   }
 
   return {
     vms: createVmHandlers({ ...options, site }),
+    importHosts: createHostImport({ ...options, site }, pool),
     list: () =>
       [...ledger.reservations.all()]
         .toSorted((one, other) => ipv4ToUint(one.ip) - ipv4ToUint(other.ip))
         .map((reservation) => reservationView(options, reservation)),
     async add(body, send) {
       const request = readRequest(body);
-      const reserve = request.floating === undefined ? single(request) : await floating(request);
+      const reserve = await (request.floating === undefined ? single(request) : floating(request));
       let outcome = await reserve();
       while (hasCode(outcome, "pool-exhausted") && (await vms.reuseOne(pool)))
         outcome = await reserve();
@@ -137,7 +148,7 @@ function stateOf(
     return ["waiting", `no VM has the trusted name ${unknown} yet; to name one, run ${command}`];
   }
   const [own] = leasesOf(ledger, pool, holder);
-  if (!isOfPool(pool, ip)) return ["unavailable", "the address has left this node's pool"];
+  if (!isServed(ledger, pool, ip)) return ["unavailable", "the address has left this node's pool"];
   if (lease?.state === "quarantined") return ["unavailable", "the address is quarantined"];
   if (lease?.state === "leased")
     return own === lease || userOf(lease.owner) === lastUser

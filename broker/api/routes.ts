@@ -29,6 +29,13 @@ export const routes = [
   { method: "DELETE", path: "/v1/reservations/{ip}", name: "unreserve" },
   { method: "GET", path: "/v1/vms", name: "vms" },
   {
+    method: "POST",
+    path: "/v1/vms",
+    name: "importHosts",
+    body: ["hosts", "dryRun", "skipRefused"],
+    isStrict: true,
+  },
+  {
     method: "PUT",
     path: "/v1/vms/{name}",
     name: "setVm",

@@ -168,6 +168,8 @@ async function answer(
       return handlers.reservations.remove(match.argument, (one) => sendWhole(response, one));
     case "vms":
       return sendJson(response, 200, { vms: handlers.reservations.vms.list() });
+    case "importHosts":
+      return handlers.reservations.importHosts(body, (all) => sendWhole(response, all));
     case "setVm":
       return handlers.reservations.vms.set(match.argument, body, (vm) => sendWhole(response, vm));
     case "removeVm":

@@ -17,7 +17,7 @@ import {
   isOfGuest,
 } from "#core/ledger/lease.ts";
 import { type VmInterface, type VmState, vmOfAttachment, vmOfTap } from "#core/ledger/vm.ts";
-import { isOfPool } from "#core/space/pool.ts";
+import { isServed } from "#core/ledger/static-hosts.ts";
 import type { CocoonList } from "#broker/cocoon/list.ts";
 import type { PortLinks } from "#broker/node/port-kernel.ts";
 import { AdditionalMacs, type MacFile } from "./additional-macs.ts";
@@ -168,7 +168,8 @@ export class Bridge {
 
   async #behind(peer: PortPeer): Promise<Identity> {
     const lease = (await this.veths.leasesIn(peer.namespace)).findLast(
-      ({ ip, owner }) => owner.ifname === peer.ifname && isOfPool(this.options.pool, ip),
+      ({ ip, owner }) =>
+        owner.ifname === peer.ifname && isServed(this.options.ledger, this.options.pool, ip),
     );
     if (lease === undefined) return { vm: await this.veths.vmAt(peer) };
     return { container: lease.owner, vm: vmOfAttachment(lease.owner, lease.attachment) };

@@ -10,6 +10,7 @@ import { type Lease, type Owner, isOfContainer } from "#core/ledger/lease.ts";
 import { isCocoonVm } from "#core/ledger/vm.ts";
 import { assignedNameOf } from "#core/ledger/lease-name.ts";
 import { type Change, ipOfKey } from "#core/ledger/record.ts";
+import { STATIC_POOL } from "#core/ledger/static-hosts.ts";
 import { NODE_POOL, isOfPool } from "#core/space/pool.ts";
 import type { Millis } from "#core/time.ts";
 import type { Keys } from "#cluster/keys.ts";
@@ -86,7 +87,7 @@ export class LeaseMirror {
   note(changes: readonly Change[]): void {
     for (const change of changes) {
       const ip = change.op === "delete" ? ipOfKey(change.key) : leaseIn(change)?.ip;
-      if (ip !== undefined && isOfPool(this.#options.pool, ip)) this.#changed.add(ip);
+      if (ip !== undefined && this.#covers(ip)) this.#changed.add(ip);
     }
     if (this.#changed.size > 0) this.#behindSince ??= this.#options.now();
   }
@@ -100,8 +101,12 @@ export class LeaseMirror {
 
   /** Whether the store should have a record of this address. */
   expects(ip: Ip): boolean {
+    return this.#covers(ip) && isCopied(this.#options.ledger.lease(ip));
+  }
+
+  #covers(ip: Ip): boolean {
     const { ledger, pool } = this.#options;
-    return isOfPool(pool, ip) && ledger.lease(ip)?.pool === NODE_POOL;
+    return isOfPool(pool, ip) || ledger.lease(ip)?.pool === STATIC_POOL;
   }
 
   /** Brings the store up to date. Throws what the store throws, and `stale-call` when the node is no longer this member. */
@@ -128,7 +133,7 @@ export class LeaseMirror {
     const { node, pool } = this.#options;
     const { sets } = pool;
     if (this.#swept === sets) return;
-    const outside = [...mirrored.keys()].filter((ip) => !isOfPool(pool, ip));
+    const outside = [...mirrored.keys()].filter((ip) => !this.#covers(ip));
     await removeStaleRecords(central, { ...member, node }, outside);
     for (const ip of outside) mirrored.delete(ip);
     if (this.#mirrored === mirrored) this.#swept = sets;
@@ -143,7 +148,7 @@ export class LeaseMirror {
   ): Promise<void> {
     const wanted = ips
       // Two nodes with one block would delete each other's records without end.
-      .filter((ip) => isOfPool(this.#options.pool, ip) && !this.#options.ledger.isWithheld(ip))
+      .filter((ip) => this.#covers(ip) && !this.#options.ledger.isWithheld(ip))
       .map((ip) => [ip, this.#wanted(ip, epoch, mirrored.get(ip))] as const)
       .filter(([ip, next]) => next?.text !== mirrored.get(ip)?.text);
     if (wanted.length === 0) return;
@@ -163,7 +168,7 @@ export class LeaseMirror {
 
   #wanted(ip: Ip, epoch: number, before: Mirrored | undefined): Mirrored | undefined {
     const lease = this.#options.ledger.lease(ip);
-    if (lease === undefined || lease.pool !== NODE_POOL) return undefined;
+    if (lease === undefined || !isCopied(lease)) return undefined;
     const { until } = lease;
     const now = this.#options.now();
     const isNear =
@@ -212,7 +217,7 @@ export class LeaseMirror {
     // Everything is compared; only what differs is written.
     const all = new Set([...mirrored.keys(), ...Array.from(ledger.leases(), ({ ip }) => ip)]);
     for (const ip of all) {
-      if (!isOfPool(pool, ip) || ledger.isWithheld(ip)) continue;
+      if (!this.#covers(ip) || ledger.isWithheld(ip)) continue;
       if (!this.#changed.has(ip)) this.#compare(ip, epoch, mirrored);
       this.#changed.add(ip);
     }
@@ -228,6 +233,10 @@ export class LeaseMirror {
     if (difference !== undefined) this.#options.differed(ip, difference);
   }
 }
+
+/** A static host's record goes when its lease ends, because the address is not covered after it has cooled. */
+const isCopied = (lease: Lease | undefined): boolean =>
+  lease?.pool === NODE_POOL || (lease?.pool === STATIC_POOL && lease.state === "leased");
 
 const subnetsOf = ({ sets }: Pool): readonly Prefix[] => [
   ...new Map(sets.flat().map(({ subnet }) => [formatPrefix(subnet), subnet])).values(),

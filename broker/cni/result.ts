@@ -3,6 +3,7 @@
 import { type Ip, familyBits, ipFamily } from "#core/address/address.ts";
 import type { Lease } from "#core/ledger/lease.ts";
 import { type Pool, type Range, rangeFor } from "#core/address/range.ts";
+import { STATIC_POOL, staticRange } from "#core/ledger/static-hosts.ts";
 import type { Dns } from "./dns.ts";
 import type { RouteConf } from "./netconf.ts";
 import { type CniVersion, isAtLeast } from "./version.ts";
@@ -24,7 +25,7 @@ export interface Result {
 /** What a lease means in its pool. An address outside of every range stands alone: no subnet, no gateway. */
 export function assigned(lease: Lease, pool: Pool): Assigned {
   const { ip } = lease;
-  const range = findRange(pool, ip);
+  const range = lease.pool === STATIC_POOL ? staticRange(pool, ip) : findRange(pool, ip);
   if (range === undefined) return { ip, prefixLength: familyBits(ipFamily(ip)) };
   const prefixLength = range.subnet.length;
   return range.gateway === undefined

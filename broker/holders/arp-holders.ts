@@ -4,7 +4,8 @@ import type { Ip, Mac } from "#core/address/address.ts";
 import { nextAddresses } from "#core/decide/choose-address.ts";
 import type { BridgeHolder } from "#core/ledger/holders.ts";
 import { isProbePort } from "#core/ledger/probe.ts";
-import { isOfPool, placeOfFamily, poolSize } from "#core/space/pool.ts";
+import { isOfSubnets } from "#core/ledger/static-hosts.ts";
+import { placeOfFamily, poolSize } from "#core/space/pool.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
 import type { Bridge } from "#broker/bridge/bridge.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
@@ -137,7 +138,7 @@ export function createArpHolders(options: ArpHoldersOptions): ArpHolders {
     ...keeper,
     setLink: (index) => void follow(index),
     sentFrom(port, ip) {
-      const state = isOfPool(pool, ip) ? follow(port) : undefined;
+      const state = isOfSubnets(pool, ip) ? follow(port) : undefined;
       if (state === undefined || state.held.has(ip) || state.sources.size >= CHECKED_WINDOW) return;
       state.sources.add(ip);
       state.due = Math.min(state.due, now() + FIRST_WAIT);

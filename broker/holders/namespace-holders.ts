@@ -3,6 +3,7 @@
 import type { Ip, Mac } from "#core/address/address.ts";
 import { lacksHolder } from "#core/decide/adopt-found.ts";
 import type { BridgeHolder } from "#core/ledger/holders.ts";
+import { isOfSubnets } from "#core/ledger/static-hosts.ts";
 import { isOfPool } from "#core/space/pool.ts";
 import type { Bridge } from "#broker/bridge/bridge.ts";
 import { type BridgePort, assignedMac } from "#broker/bridge/links.ts";
@@ -73,7 +74,7 @@ export class NamespaceHolders {
       for (const holder of this.#byId.values()) if (!this.#due.has(holder)) this.#update(holder);
     }
     // A notification does not say which namespace it is about.
-    const added = changes.added.filter((ip) => isOfPool(pool, ip));
+    const added = changes.added.filter((ip) => isOfSubnets(pool, ip));
     for (const ip of changes.removed)
       if (ledger.holders.has(ip))
         for (const holder of this.#byId.values()) if (holder.ips.has(ip)) this.#due.add(holder);
@@ -91,7 +92,13 @@ export class NamespaceHolders {
 
   /** Whether the namespace behind the port has an address of the pool. */
   explains(port: number): boolean {
-    return (this.#byPort.get(port)?.ips.size ?? 0) > 0;
+    const { pool } = this.#options.bridge.options;
+    return (
+      this.#byPort
+        .get(port)
+        ?.ips.values()
+        .some((ip) => isOfPool(pool, ip)) === true
+    );
   }
 
   /** The addresses that pods have from another allocator. The CNI bridge plugin made their ports. */
@@ -108,8 +115,12 @@ export class NamespaceHolders {
 
   /** A reserved address waits for its own VM, which may be the one that shows it. */
   #lacksRecord(ip: Ip): boolean {
-    const { ledger } = this.#options.bridge.options;
-    return ledger.reservations.at(ip) === undefined && lacksHolder(ledger.lease(ip));
+    const { ledger, pool } = this.#options.bridge.options;
+    return (
+      isOfPool(pool, ip) &&
+      ledger.reservations.at(ip) === undefined &&
+      lacksHolder(ledger.lease(ip))
+    );
   }
 
   #create(id: number): NamespaceHolder {
@@ -144,8 +155,8 @@ export class NamespaceHolders {
     const { addresses, bridge } = this.#options;
     const { ledger, pool, limit } = bridge.options;
     const all = holder.links.size === 0 ? [] : [...addresses.of(holder.id)];
-    const ofPool = all.filter((ip) => isOfPool(pool, ip));
-    const ips = new Set(holder.isChecked && limit > 0 ? ofPool.slice(0, limit) : ofPool);
+    const ours = all.filter((ip) => isOfSubnets(pool, ip));
+    const ips = new Set(holder.isChecked && limit > 0 ? ours.slice(0, limit) : ours);
     const gained = [...ips.difference(holder.ips)];
     for (const ip of holder.ips.difference(ips)) {
       holder.ips.delete(ip);

@@ -3,6 +3,7 @@
 import type { NamedNetwork, NodeSite } from "#core/address/node-site.ts";
 import { type Prefix, containsIp, prefixOf, singlePrefix } from "#core/address/prefix.ts";
 import type { HostRouting } from "#core/cluster/peer-routes.ts";
+import { capabilitiesOf } from "#core/platforms.ts";
 import type { NodeLink } from "#broker/node/machine.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { blocksOf } from "./node-pool.ts";
@@ -20,6 +21,7 @@ export function nodeSiteOf(
   );
   return {
     subnets: [blocks[0].subnet],
+    areSubnetsRouted: !capabilitiesOf(file.platform).secondaryNics,
     taken: [
       ...named("the gateway", [singlePrefix(file.gateway)]),
       ...named("on another node", file.away.map(singlePrefix)),

@@ -14,8 +14,9 @@ export function cursorRow(
   if (record.kind === "cursor") return [record.cursor.name, record.cursor.ip];
   if (record.kind === "vm")
     return [vmRecordName(record.vm.name), NO_ADDRESS, record.vm.macs, record.vm.sources];
-  const { holder, ip: address, lastUser, members, cluster } = record.reservation;
+  const { holder, ip: address, lastUser, members, cluster, outsidePool } = record.reservation;
   const row = [reservationName(holder), address, lastUser];
+  if (outsidePool) return [...row, members, cluster, outsidePool];
   return (members ?? cluster) === undefined ? row : [...row, members, cluster];
 }
 
@@ -26,11 +27,12 @@ export function readCursor([, first, second, ...parts]: readonly unknown[]): Led
   if (name === undefined) return { kind: "cursor", cursor: { name: key, ip: address } };
   if (kind === "record")
     return { kind: "vm", vm: { name, macs: list(parts[0], mac), sources: list(parts[1], cidr) } };
-  const [lastUser = null, members, cluster = null] = parts;
+  const [lastUser = null, members, cluster = null, outsidePool = null] = parts;
   const common = {
     ip: address,
     ...(lastUser === null ? {} : { lastUser: text(lastUser) }),
     ...(cluster === null ? {} : { cluster: oneOf(cluster, [true] as const) }),
+    ...(outsidePool === null ? {} : { outsidePool: oneOf(outsidePool, [true] as const) }),
   };
   const reservation: Reservation =
     kind === "mac"

@@ -22,6 +22,7 @@ Examples:
 The command prints only the address, and is safe to repeat. A reservation by name applies to the VM's
 first interface, whatever its MAC. Names come from cocoon daemon, cocoon-net vm set, cocoon-net leases
 --label, or --vm with --mac. A VM may also use its reserved address without DHCP.
+The address may lie outside the pool, in the node's subnet.
 Removing a reservation does not end the VM's lease.`;
 
 interface Options {

@@ -4,6 +4,7 @@ import { Command } from "commander";
 import type { ApiClient } from "#api/client.ts";
 import type { VmAnswer } from "#api/vms.ts";
 import type { Context } from "#cli/context.ts";
+import { importCommand } from "#cli/hosts/import-command.ts";
 import { outputOption, showAnswer } from "#cli/output.ts";
 import { addSettings } from "#cli/setting-options.ts";
 import { formatTable } from "#cli/text-table.ts";
@@ -81,7 +82,7 @@ export function vmCommand(context: Context): Command {
     ({ name, addresses }) =>
       `removed the record of ${name}${addresses.map((ip) => `\n${ip} is no longer reserved`).join("")}\n`,
   );
-  return group;
+  return group.addCommand(importCommand(context));
 }
 
 const vmTable = (vms: readonly VmAnswer[]): string =>

@@ -34,7 +34,7 @@ export async function readManifests(paths: readonly string[]): Promise<readonly 
   const found: Manifest[] = [];
   for (const path of paths)
     for (const file of await filesOf(path)) {
-      const text = file === "-" ? await readInput() : await readFile(file);
+      const text = await readFileOrInput(file);
       for (const one of parseManifests(text, file === "-" ? "standard input" : file))
         found.push(one);
     }
@@ -50,6 +50,9 @@ async function filesOf(path: string): Promise<readonly string[]> {
     .toSorted()
     .map((name) => join(path, name));
 }
+
+export const readFileOrInput = (path: string): Promise<string> =>
+  path === "-" ? readInput() : readFile(path);
 
 async function readFile(path: string): Promise<string> {
   try {

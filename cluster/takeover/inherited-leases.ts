@@ -5,6 +5,7 @@ import { parseIp, parseMac } from "#core/address/address.ts";
 import { formatPrefix, parsePrefix } from "#core/address/prefix.ts";
 import type { Lease } from "#core/ledger/lease.ts";
 import type { LedgerRecord } from "#core/ledger/record.ts";
+import { STATIC_POOL } from "#core/ledger/static-hosts.ts";
 import { NODE_POOL } from "#core/space/pool.ts";
 import type { Millis } from "#core/time.ts";
 import type { KnownAddress, Place } from "./place.ts";
@@ -15,6 +16,7 @@ const reservationSchema = z.object({
   lastUser: z.optional(z.string()),
   members: z.optional(z.array(z.string())),
   cluster: z.optional(z.literal(true)),
+  outsidePool: z.optional(z.literal(true)),
 });
 const vmSchema = z.object({
   name: z.string(),
@@ -28,12 +30,19 @@ export function inheritedRecords(
   now: Millis,
   rested: Millis,
 ): readonly LedgerRecord[] {
+  const records = (setup?.records ?? []).flatMap((one) => [...reservationIn(one), ...vmIn(one)]);
+  const staticHosts = new Set(
+    records.flatMap((one) =>
+      one.kind === "reservation" && one.reservation.outsidePool ? one.reservation.ip : [],
+    ),
+  );
   return [
     ...known.map((address, index): LedgerRecord => {
-      const common = { ip: address.ip, pool: NODE_POOL, sequence: index + 1, since: now };
+      const pool = staticHosts.has(address.ip) ? STATIC_POOL : NODE_POOL;
+      const common = { ip: address.ip, pool, sequence: index + 1, since: now };
       return { kind: "lease", lease: leaseOf(address, common, rested) };
     }),
-    ...(setup?.records ?? []).flatMap((stored) => [...reservationIn(stored), ...vmIn(stored)]),
+    ...records,
     { kind: "meta", meta: { name: "sequence", value: String(known.length + 1) } },
   ];
 }
@@ -71,9 +80,14 @@ function reservationIn(stored: unknown): readonly LedgerRecord[] {
   const { data } = z.safeParse(reservationSchema, stored);
   const ip = parseIp(data?.ip ?? "");
   if (data === undefined || ip === undefined) return [];
-  const { holder, lastUser, members = [], cluster } = data;
+  const { holder, lastUser, members = [], cluster, outsidePool } = data;
   const mac = parseMac(holder.name);
-  const common = { ip, ...(lastUser !== undefined && { lastUser }), ...(cluster && { cluster }) };
+  const common = {
+    ip,
+    ...(lastUser !== undefined && { lastUser }),
+    ...(cluster && { cluster }),
+    ...(outsidePool && { outsidePool }),
+  };
   if (holder.kind === "floating")
     return [
       { kind: "reservation", reservation: { ip, holder: { kind: "floating", name: ip }, members } },

@@ -20,6 +20,8 @@ export interface NamedNetwork {
 export interface NodeSite {
   /** The subnets that this node owns as a whole. */
   readonly subnets: readonly Prefix[];
+  /** Whether the node receives the packets of all their addresses, and not only those of its pool. */
+  readonly areSubnetsRouted: boolean;
   /** Addresses of these subnets that the host or another node uses. */
   readonly taken: readonly NamedNetwork[];
   /** The pool's subnets, the host's networks and the cluster's ranges. */
@@ -33,7 +35,7 @@ export function siteOfPool({ sets }: Pool): NodeSite {
     prefix,
     what: "the pool's subnet",
   }));
-  return { subnets: [], taken: [], networks };
+  return { subnets: [], areSubnetsRouted: false, taken: [], networks };
 }
 
 /** Why an address outside the pool cannot be a floating one. Undefined if it can. */
@@ -44,6 +46,11 @@ export function spareAddressFault({ subnets, taken }: NodeSite, ip: Ip): string 
     return "the subnet's network or broadcast address";
   return taken.find(({ prefix }) => containsIp(prefix, ip))?.what;
 }
+
+/** Why an address outside the pool cannot be a static host's. Undefined if it can. */
+export const staticHostFault = (site: NodeSite, ip: Ip): string | undefined =>
+  spareAddressFault(site, ip) ??
+  (site.areSubnetsRouted ? undefined : "not routed to this node by the cloud");
 
 const SPECIAL = ["0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/3"];
 

@@ -26,6 +26,7 @@ import {
   ownerKey,
 } from "#core/ledger/lease.ts";
 import { isProbeContainer } from "#core/ledger/probe.ts";
+import { STATIC_POOL, leasePoolOf, staticRange } from "#core/ledger/static-hosts.ts";
 import { isAllocatable } from "#core/space/pool.ts";
 import { type Pool, type RangeSet, rangeFor } from "#core/address/range.ts";
 import { alreadyReserved, recordUse, reservationFor } from "./reserve.ts";
@@ -95,9 +96,10 @@ export function fits(held: readonly Lease[], request: AttachRequest): boolean {
   if (held.length !== sets.length) return false;
   const inPlace = held.every(
     (lease, set) =>
-      lease.pool === request.pool.name &&
       lease.set === set &&
-      isAllocatable(sets[set] ?? [], lease.ip),
+      (lease.pool === STATIC_POOL
+        ? staticRange(request.pool, lease.ip) !== undefined
+        : lease.pool === request.pool.name && isAllocatable(sets[set] ?? [], lease.ip)),
   );
   return inPlace && request.requested.every((ip) => held.some((lease) => lease.ip === ip));
 }
@@ -219,9 +221,11 @@ function chooseFor(
   set: number,
   held: readonly Lease[],
 ): Choice | BrokerError {
-  const reserved = reservationFor(ledger, request)?.ip;
+  const reserved = reservationFor(ledger, request);
   if (reserved !== undefined) {
-    const choice = takeRequested(ledger, request, request.pool.sets[set] ?? [], reserved);
+    const outside = reserved.outsidePool && set === 0 && staticRange(request.pool, reserved.ip);
+    const ranges = outside ? [outside] : (request.pool.sets[set] ?? []);
+    const choice = takeRequested(ledger, request, ranges, reserved.ip);
     if (!(choice instanceof BrokerError)) return choice;
   }
   // The last one released comes first, so that a name with several addresses does not alternate between them.
@@ -269,7 +273,7 @@ function bound(
   const { owner, attachment, pool, sticky, mac, cocoon } = request;
   return {
     ip,
-    pool: pool.name,
+    pool: leasePoolOf(pool, ip),
     state: "leased",
     owner,
     sequence: draft.nextSequence(),

@@ -4,6 +4,7 @@ import type { Ip, Mac } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
 import type { GuestDetails, GuestLease, Lease } from "#core/ledger/lease.ts";
 import { PROBE_CLIENT_ID, isProbe } from "#core/ledger/probe.ts";
+import { leasePoolOf } from "#core/ledger/static-hosts.ts";
 import { PROBE_GRACE } from "#core/limits.ts";
 import type { Millis } from "#core/time.ts";
 import type { Draft } from "./decision-draft.ts";
@@ -35,7 +36,7 @@ export function leaseFor(
   const details = vmID === undefined ? told : { ...told, vmID };
   return {
     ip,
-    pool: pool.name,
+    pool: leasePoolOf(pool, ip),
     state: "leased",
     owner: { kind: "guest", mac },
     mac,

@@ -4,8 +4,8 @@ import { type Family, type Ip, type Mac, ipFamily } from "#core/address/address.
 import type { Pool } from "#core/address/range.ts";
 import { type CocoonVm, type ContainerLease, type Lease, isOfGuest } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
+import { isServed } from "#core/ledger/static-hosts.ts";
 import { isFloating } from "#core/ledger/static-lease.ts";
-import { isOfPool } from "#core/space/pool.ts";
 import { hasSpare } from "./capacity.ts";
 import { type Applicant, reservationFor } from "./reserve.ts";
 
@@ -20,7 +20,7 @@ export const applicantOf = (sender: {
 
 /** Whether the MAC has a lease or a reservation. */
 export const isKnownMac = (ledger: Ledger, pool: Pool, mac: Mac): boolean =>
-  ledger.heldByGuest(mac).some(({ ip }) => ipFamily(ip) === 4 && isOfPool(pool, ip)) ||
+  ledger.heldByGuest(mac).some(({ ip }) => ipFamily(ip) === 4 && isServed(ledger, pool, ip)) ||
   containerOf(ledger, pool, mac, 4) !== undefined ||
   ledger.foundWithMac(mac).length > 0 ||
   reservationFor(ledger, applicantOf({ mac })) !== undefined;
@@ -32,7 +32,7 @@ export const awaitsNamedVm = (
   vms: { isPresent(mac: Mac): boolean },
 ): boolean =>
   Iterator.from(ledger.reservations.all()).some(({ ip, holder }) => {
-    if (holder.kind !== "vm" || !isOfPool(pool, ip)) return false;
+    if (holder.kind !== "vm" || !isServed(ledger, pool, ip)) return false;
     const lease = ledger.lease(ip);
     if (lease === undefined || lease.state === "cooling") return true;
     return isOfGuest(lease) && !vms.isPresent(lease.mac);
@@ -45,7 +45,9 @@ export const containerOf = (
   mac: Mac,
   family: Family,
 ): ContainerLease | undefined =>
-  ledger.containersOfMac(mac).find(({ ip }) => ipFamily(ip) === family && isOfPool(pool, ip));
+  ledger
+    .containersOfMac(mac)
+    .find(({ ip }) => ipFamily(ip) === family && isServed(ledger, pool, ip));
 
 /** The guest's reserved address, if the guest can have it now. Otherwise it gets an ordinary address rather than none. */
 export function reservedAddress(
@@ -88,7 +90,7 @@ export function obstacleTo(
   ip: Ip,
   isReservedForIt = false,
 ): string | undefined {
-  if (!isOfPool(pool, ip)) return "the address is not in the pool";
+  if (!isServed(ledger, pool, ip)) return "the address is not in the pool";
   const offer = ledger.offer(ip);
   if (offer !== undefined && offer.mac !== mac) return "the address is offered to another VM";
   const lease = ledger.lease(ip);

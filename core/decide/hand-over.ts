@@ -12,6 +12,7 @@ import {
   isOfContainer,
 } from "#core/ledger/lease.ts";
 import { deleteLease, putReservation, reservationKey } from "#core/ledger/record.ts";
+import { STATIC_POOL } from "#core/ledger/static-hosts.ts";
 import { isStatic } from "#core/ledger/static-lease.ts";
 import { isCocoonVm, userOf } from "#core/ledger/vm.ts";
 import { QUARANTINE_TIME } from "#core/limits.ts";
@@ -57,7 +58,7 @@ export function decideHandOver(
   const owner = isOver ? undefined : lease?.owner;
   draft.put({
     ip,
-    pool: lease?.pool ?? NODE_POOL,
+    pool: lease === undefined || lease.pool === STATIC_POOL ? NODE_POOL : lease.pool,
     sequence: lease?.sequence ?? draft.nextSequence(),
     state: "quarantined",
     since: now,
@@ -67,6 +68,12 @@ export function decideHandOver(
     ...(mac === undefined ? {} : { mac }),
     ...(sticky === undefined ? {} : { sticky }),
   });
+  // The pool may have grown over a static host's address. Its reservation must not serve it once it has left.
+  const reservation = ledger.reservations.at(ip);
+  if (reservation?.outsidePool) {
+    const { outsidePool: _outsidePool, ...ordinary } = reservation;
+    draft.changes.push(putReservation(ordinary));
+  }
   if (lease?.routed === true) draft.routes.push({ op: "delete", ip });
   const decision = draft.decision("ended" as const);
   if (blocked === undefined) return decision;

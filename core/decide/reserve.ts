@@ -18,6 +18,7 @@ import {
   type ReservationHolder,
   describeReservation,
 } from "#core/ledger/reservations.ts";
+import { isServed } from "#core/ledger/static-hosts.ts";
 import { WAS_FLOATING, isFloating, isStatic } from "#core/ledger/static-lease.ts";
 import { userOf, vmNameOf } from "#core/ledger/vm.ts";
 import { isOfPool, placeOfFamily } from "#core/space/pool.ts";
@@ -74,10 +75,10 @@ export function rememberLabel(ledger: Ledger, { guest, owner }: GuestLease): rea
 
 /** A deleted Cocoon VM's MAC lives on in its snapshots, so that MAC no longer stands for the VM's name. */
 export function forgetUser(ledger: Ledger, { ip, cocoon }: Lease): readonly Change[] {
-  const { holder, cluster } = ledger.reservations.at(ip) ?? {};
-  return holder?.kind === "vm" && holder.name === cocoon?.name
-    ? [putReservation({ ip, holder, ...(cluster && { cluster }) })]
-    : [];
+  const reservation = ledger.reservations.at(ip);
+  if (reservation?.holder.kind !== "vm" || reservation.holder.name !== cocoon?.name) return [];
+  const { lastUser: _lastUser, ...kept } = reservation;
+  return [putReservation(kept)];
 }
 
 export interface ReserveRequest {
@@ -86,6 +87,8 @@ export interface ReserveRequest {
   readonly ip?: Ip | undefined;
   /** True also marks an existing reservation. */
   readonly cluster?: boolean | undefined;
+  /** Why the node cannot route an address outside its pool; undefined if it can. Default: it can route none. */
+  readonly outsidePool?: ((ip: Ip) => string | undefined) | undefined;
 }
 
 /** Repeating a request returns the same reservation. No lease is changed. */
@@ -97,11 +100,13 @@ export function decideReserve(
   const { holder } = request;
   const cluster = request.cluster === true ? { cluster: request.cluster } : undefined;
   const existing = ledger.reservations.of(holder) ?? ofSameInterface(ledger, holder);
-  if (existing !== undefined && !isOfPool(pool, existing.ip)) return unchanged(leftPool(existing));
+  if (existing !== undefined && !isServed(ledger, pool, existing.ip))
+    return unchanged(leftPool(existing));
   if (existing !== undefined) {
     if ((request.ip ?? existing.ip) !== existing.ip || (cluster && existing.holder.kind !== "vm"))
       return unchanged(alreadyReserved(existing));
     if (cluster === undefined || existing.cluster === true) return unchanged(existing);
+    if (!isOfPool(pool, existing.ip)) return unchanged(cannotReserve(existing.ip, STAYS));
     const marked = { ...existing, ...cluster };
     return { ...unchanged(marked), changes: [putReservation(marked)] };
   }
@@ -114,9 +119,18 @@ export function decideReserve(
   const other = ledger.reservations.at(ip);
   if (other !== undefined) return unchanged(alreadyReserved(other));
   const user = own.find((lease) => lease.ip === ip)?.owner;
-  const conflict = user === undefined ? conflictAt(ledger, pool, ip, holder) : undefined;
-  if (conflict !== undefined) return unchanged(conflict);
-  const reservation = { ip, holder, ...cluster, ...(user && { lastUser: userOf(user) }) };
+  const outside = isOfPool(pool, ip) ? undefined : ({ outsidePool: true } as const);
+  const reason =
+    (outside || ipFamily(ip) !== 4 ? outsideFault(ip, request) : undefined) ??
+    (user === undefined ? occupantOf(ledger, ip, holder.name) : undefined);
+  if (reason !== undefined) return unchanged(cannotReserve(ip, reason));
+  const reservation = {
+    ip,
+    holder,
+    ...cluster,
+    ...outside,
+    ...(user && { lastUser: userOf(user) }),
+  };
   return {
     ...unchanged(reservation, [
       { event: "reservation.added", ip, holder: describeReservation(reservation) },
@@ -180,7 +194,7 @@ export function leasesOf(ledger: Ledger, pool: Pool, holder: ReservationHolder):
           .filter(({ guest, cocoon }) => guest?.vmID === name || cocoon?.nic === 0)
       : [...ledger.heldByGuest(mac), ...ledger.containersOfMac(mac), ...ledger.foundWithMac(mac)];
   return leases
-    .filter(({ ip }) => ipFamily(ip) === 4 && isOfPool(pool, ip))
+    .filter(({ ip }) => ipFamily(ip) === 4 && isServed(ledger, pool, ip))
     .toSorted((one, other) => other.sequence - one.sequence);
 }
 
@@ -190,17 +204,14 @@ export function describeUser(lease: Lease): string {
   return name === undefined ? ownerInWords(lease.owner) : `${name}, ${ownerInWords(lease.owner)}`;
 }
 
-function conflictAt(
-  ledger: Ledger,
-  pool: Pool,
-  ip: Ip,
-  holder: ReservationHolder,
-): BrokerError | undefined {
-  const reason =
-    ipFamily(ip) === 4 && isOfPool(pool, ip)
-      ? occupantOf(ledger, ip, holder.name)
-      : "not an IPv4 address of this node's pool";
-  return reason === undefined ? undefined : cannotReserve(ip, reason);
+const NOT_OF_POOL = "not an IPv4 address of this node's pool";
+const STAYS = "outside the pool, so it cannot follow its VM to other nodes";
+
+function outsideFault(ip: Ip, { outsidePool, cluster }: ReserveRequest): string | undefined {
+  if (ipFamily(ip) !== 4 || outsidePool === undefined) return NOT_OF_POOL;
+  const fault = outsidePool(ip);
+  if (fault !== undefined) return `${NOT_OF_POOL}, and is ${fault}`;
+  return cluster === true ? STAYS : undefined;
 }
 
 /** What keeps the address from being reserved. An offer to `own` does not. */

@@ -7,6 +7,7 @@ import { type CocoonVm, type GuestLease, type Lease, isOfGuest } from "#core/led
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { putReservation } from "#core/ledger/record.ts";
 import { type Reservation, describeReservation } from "#core/ledger/reservations.ts";
+import { leasePoolOf } from "#core/ledger/static-hosts.ts";
 import {
   STATIC_UNTIL,
   WAS_FLOATING,
@@ -175,7 +176,7 @@ function obstacleToFloating(
 
 const endlessLease = (draft: Draft, pool: Pool, ip: Ip, mac: Mac, now: Millis): GuestLease => ({
   ip,
-  pool: pool.name,
+  pool: leasePoolOf(pool, ip),
   state: "leased",
   owner: { kind: "guest", mac },
   mac,

@@ -5,7 +5,7 @@ import type { Ledger } from "#core/ledger/ledger.ts";
 import type { Lease } from "#core/ledger/lease.ts";
 import { deleteLease } from "#core/ledger/record.ts";
 import type { Stranger } from "#core/ports.ts";
-import { isOfPool } from "#core/space/pool.ts";
+import { isServed } from "#core/ledger/static-hosts.ts";
 import { type DecisionTime, HOUR } from "#core/time.ts";
 import { Draft } from "./decision-draft.ts";
 import type { Decision } from "./effects.ts";
@@ -34,7 +34,9 @@ export function decideStrangers(
 ): Decision<readonly Stranger[]> {
   const draft = new Draft(ledger);
   const standing = new Map(
-    strangers.filter(({ ip }) => isOfPool(pool, ip)).map((stranger) => [stranger.ip, stranger]),
+    strangers
+      .filter(({ ip }) => isServed(ledger, pool, ip))
+      .map((stranger) => [stranger.ip, stranger]),
   );
   for (const { ip, kind } of standing.values()) {
     const lease = ledger.lease(ip);

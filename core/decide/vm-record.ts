@@ -13,7 +13,7 @@ import { shellWord } from "#core/shell-word.ts";
 import type { DecisionTime } from "#core/time.ts";
 import { Draft } from "./decision-draft.ts";
 import { type Decision, unchanged } from "./effects.ts";
-import { decideReserve, endReservation } from "./reserve.ts";
+import { type ReserveRequest, decideReserve, endReservation } from "./reserve.ts";
 
 /** The MACs in the VM's record, and those of the leases that have its trusted name. */
 export const macsOfVm = (ledger: Ledger, name: string): readonly Mac[] => [
@@ -66,7 +66,12 @@ export function decideSetVm(ledger: Ledger, change: VmChange): Decision<VmRecord
 export function decideReserveNamed(
   ledger: Ledger,
   pool: Pool,
-  { name, mac, ip }: { readonly name: string; readonly mac: Mac; readonly ip: Ip | undefined },
+  {
+    name,
+    mac,
+    ip,
+    outsidePool,
+  }: Pick<ReserveRequest, "ip" | "outsidePool"> & { readonly name: string; readonly mac: Mac },
 ): Decision<Reservation | BrokerError> {
   const macs = [...(ledger.vms.get(name)?.macs ?? []), mac];
   const named = decideSetVm(ledger, { name, macs });
@@ -75,6 +80,7 @@ export function decideReserveNamed(
   const holder = (ledger.reservations.of({ kind: "mac", name: mac }) ?? byName)?.holder;
   const reserved = decideReserve(ledger, pool, {
     ip,
+    outsidePool,
     holder: holder ?? { kind: "mac", name: mac },
   });
   if (reserved.outcome instanceof BrokerError) return reserved;

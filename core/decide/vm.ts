@@ -7,6 +7,7 @@ import type { ReleaseReason } from "#core/events.ts";
 import { countQuarantined } from "#core/ledger/handed-over.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import type { GuestDetails, GuestOwner } from "#core/ledger/lease.ts";
+import { STATIC_POOL, isServed, leasePoolOf } from "#core/ledger/static-hosts.ts";
 import {
   COOLING_TIME,
   OFFER_HOLD,
@@ -15,7 +16,7 @@ import {
   QUARANTINE_SHARE,
   QUARANTINE_TIME,
 } from "#core/limits.ts";
-import { isOfPool, placeOfFamily, poolSize } from "#core/space/pool.ts";
+import { placeOfFamily, poolSize } from "#core/space/pool.ts";
 import type { Pool } from "#core/address/range.ts";
 import {
   applicantOf,
@@ -141,7 +142,9 @@ export function decideBind(
   }
   const held = ledger
     .heldByGuest(mac)
-    .find((lease) => lease.pool === pool.name && ipFamily(lease.ip) === family);
+    .find(
+      (lease) => [pool.name, STATIC_POOL].includes(lease.pool) && ipFamily(lease.ip) === family,
+    );
   const found = ledger.foundWithMac(mac).find((lease) => lease.ip === ip);
   const mayMove = mode === "selecting" || mode === "rapid-commit" || found !== undefined;
   if (held !== undefined && held.ip !== ip && !mayMove) {
@@ -233,7 +236,7 @@ export function decideDecline(
   const { now } = moment;
   const quarantined = BigInt(countQuarantined(ledger, pool));
   const hasRoom = quarantined < sizeFor(pool, ipFamily(ip)) / QUARANTINE_SHARE;
-  const rest = { ip, pool: pool.name, mac, since: now, routed: false } as const;
+  const rest = { ip, pool: leasePoolOf(pool, ip), mac, since: now, routed: false } as const;
   const sequence = draft.nextSequence();
   if (hasRoom) {
     draft.put({ ...rest, sequence, state: "quarantined", owner, until: now + QUARANTINE_TIME });
@@ -249,7 +252,9 @@ export function decideDecline(
 
 /** The IPv4 address that the guest is told, whatever it asks for; undefined when it would get one that it does not hold yet. */
 export function addressOfGuest(ledger: Ledger, pool: Pool, mac: Mac): Ip | undefined {
-  const held = ledger.heldByGuest(mac).find(({ ip }) => ipFamily(ip) === 4 && isOfPool(pool, ip));
+  const held = ledger
+    .heldByGuest(mac)
+    .find(({ ip }) => ipFamily(ip) === 4 && isServed(ledger, pool, ip));
   return (containerOf(ledger, pool, mac, 4) ?? held)?.ip;
 }
 

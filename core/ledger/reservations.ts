@@ -16,6 +16,8 @@ export interface Reservation {
   readonly members?: readonly string[];
   /** A reservation by name that follows its VM to any node of the cluster. */
   readonly cluster?: true;
+  /** A static host: the address was outside the pool when it was reserved. An address that leaves the pool later is not served. */
+  readonly outsidePool?: true;
 }
 
 /** Older releases know only MACs and names, so a floating address is stored under a name of this form. */

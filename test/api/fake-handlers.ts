@@ -164,6 +164,7 @@ export function fakeHandlers(leases: Iterable<LeaseAnswer> = [lease, guest]) {
       },
       list: () => [{ ip: guest.ip, mac: guest.mac, state: "leased" }],
       add: (_body, send) => send({ ip: guest.ip, mac: guest.mac, state: "leased" }),
+      importHosts: (_body, send) => send({ imported: true, hosts: [{ result: "added" }] }),
       remove: (ip, send) => send({ ip, mac: guest.mac, state: "removed" }),
     },
     labelGuest: (ip, vmID, send) => send({ ip, owner: guest.owner, vmID }),

@@ -24,6 +24,7 @@ const at = (last: number) => ip(`10.9.0.${last}`);
 const moment = { now: START, bootId: "boot" };
 const site = {
   subnets: [parsePrefix("10.9.0.0/24")!],
+  areSubnetsRouted: true,
   taken: [{ prefix: singlePrefix(at(99)), what: "an address of this host" }],
   networks: [{ prefix: parsePrefix("10.9.0.0/16")!, what: "the cluster's range" }],
 };

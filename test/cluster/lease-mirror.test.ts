@@ -13,12 +13,13 @@ import { readAddress } from "#cluster/records.ts";
 import { type Member, register } from "#cluster/registration.ts";
 import { type TestCluster, testCluster } from "#test/kit/central-store.ts";
 import { guestAt, leaseAt, restingAt } from "#test/stores/lease-at.ts";
+import { nodePool } from "#core/space/pool.ts";
 import { wholeOf } from "#test/kit/whole-pool.ts";
 
 const MAC = parseMac("02:00:0a:01:07:05") ?? expect.unreachable("a MAC");
 const subnet = parsePrefix("10.1.7.0/24");
 
-async function follow(cluster: TestCluster) {
+async function follow(cluster: TestCluster, ips?: readonly string[]) {
   const { store, keys } = cluster;
   const session = await store.session(30);
   const identity = { instance: "a", epoch: 0 };
@@ -28,10 +29,13 @@ async function follow(cluster: TestCluster) {
   let now = HOUR;
   let ahead = 0;
   const differences: object[] = [];
+  const prefix = subnet ?? expect.unreachable("a prefix");
   const mirror = new LeaseMirror({
     ledger,
     node: "one",
-    pool: wholeOf(subnet ?? expect.unreachable("a prefix")),
+    pool: ips
+      ? nodePool({ subnet: prefix, gateway: ip("10.1.7.1"), ips: ips.map(ip) })
+      : wholeOf(prefix),
     now: () => now,
     ahead: () => ahead,
     differed: (address, difference) => differences.push({ ip: address, ...difference }),
@@ -69,6 +73,18 @@ test("what the ledger has is there, what it lost is gone, and other members' add
   await node.flush();
   expect([...(await node.there()).keys()]).toEqual(["10.1.7.6", "10.1.70.1"]);
   expect([node.mirror.unsynced, node.mirror.lag]).toEqual([0, 0]);
+});
+
+test("a static host outside the pool is there while it has its lease", async () => {
+  await using cluster = await testCluster();
+  const node = await follow(cluster, ["10.1.7.100"]);
+  const host = ip("10.1.7.5");
+  node.commit(putLease({ ...guestAt(host, MAC, 2 * HOUR), pool: "static" }));
+  await node.flush();
+  expect([...(await node.there()).keys()]).toEqual([host]);
+  node.commit(putLease({ ...restingAt(host, { until: 2 * HOUR }), pool: "static" }));
+  await node.flush();
+  expect((await node.there()).size).toBe(0);
 });
 
 test("an address is found by its guest's MAC, and by the name of the pod that it is kept for", async () => {

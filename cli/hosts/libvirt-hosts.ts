@@ -1,0 +1,52 @@
+// Reads the static hosts of a libvirt network's XML.
+
+import { XmlElement, XmlError, parseXml } from "@rgrove/parse-xml";
+import { BY_CLIENT_ID, type HostFile, readHostLines } from "./dnsmasq-hosts.ts";
+import type { HostLine } from "./host-line.ts";
+
+/** Also reads fragments, as `virsh net-update` takes them, and several networks in one file. */
+export function readLibvirtHosts(text: string): HostFile {
+  const blank = (part: string): string => part.replaceAll(/[^\n]/g, "");
+  const xml = `<file>${text.replaceAll(/<\?xml\s[^>]*>|<!DOCTYPE[^>[]*>/g, blank)}</file>`;
+  const hosts: HostLine[] = [];
+  const options: [number, string][] = [];
+  let [line, counted] = [1, 0];
+
+  function visit(element: XmlElement): void {
+    for (; counted < element.start; counted++) if (xml[counted] === "\n") line++;
+    // The hosts below <dns> are DNS records.
+    if (element.name === "dns") return;
+    if (element.name === "host") hosts.push(hostOf(line, element));
+    if (element.name.endsWith(":option")) options.push([line, element.attributes["value"] ?? ""]);
+    for (const child of element.children) if (child instanceof XmlElement) visit(child);
+  }
+
+  try {
+    const { root } = parseXml(xml, { includeOffsets: true });
+    if (root !== null) visit(root);
+  } catch (thrown) {
+    if (!(thrown instanceof XmlError)) throw thrown;
+    const fault = `not XML: ${thrown.message.replace(/ \(line .*/s, "")}`;
+    return { hosts: [{ line: thrown.line, fault, ignored: [] }], includes: [] };
+  }
+  const passed = readHostLines(options);
+  return { ...passed, hosts: [...hosts, ...passed.hosts] };
+}
+
+function hostOf(line: number, { attributes, children }: XmlElement): HostLine {
+  const { mac, ip, name, id, ...unknown } = attributes;
+  const [misspelt] = Object.keys(unknown);
+  let fault: string | undefined;
+  if (misspelt !== undefined) fault = `<host> has no attribute ${misspelt}`;
+  else if (ip?.includes(":") === true) fault = "the broker has no DHCPv6";
+  else if (id !== undefined && mac === undefined) fault = BY_CLIENT_ID;
+  const ignored = children.flatMap((one) => (one instanceof XmlElement ? `<${one.name}>` : []));
+  return {
+    line,
+    mac: mac?.trim(),
+    ip: ip?.trim(),
+    name: name?.trim() || undefined,
+    fault,
+    ignored,
+  };
+}
