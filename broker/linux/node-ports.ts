@@ -2,6 +2,7 @@
 
 import type { NodePorts } from "#broker/node/machine.ts";
 import { readBootId } from "./boot.ts";
+import { legacyTableSizes, nftChainSizes } from "./chain-sizes.ts";
 import { legacyTables, openFirewall } from "./firewall.ts";
 import { deleteFlows } from "#broker/linux/conntrack/delete-flows.ts";
 import { signalInput } from "./input-signal.ts";
@@ -47,6 +48,8 @@ export function rememberNodePorts(ports: NodePorts, setsPort?: number): NodePort
     firewall: {
       ...ports.firewall,
       watch: (changed) => watchChanges(rules, changed),
+      sizes: (backend, chains) =>
+        backend === "legacy" ? legacyTableSizes() : nftChainSizes(chains),
       // Nobody tells of the legacy tables.
       observe: untilChanged(
         () => (legacyTables() === "" ? rules.count() : undefined),

@@ -2,7 +2,7 @@
 
 import { containsIp } from "#core/address/prefix.ts";
 import type { Ip } from "#core/address/address.ts";
-import { BrokerError, toBrokerError } from "#core/errors.ts";
+import { toBrokerError } from "#core/errors.ts";
 import { type NodeNetwork, desiredNode } from "./desired.ts";
 import { diffNode } from "./diff.ts";
 import {
@@ -13,7 +13,12 @@ import {
   undroppedRanges,
 } from "./dropped-ranges.ts";
 import { exitNics, someGuest } from "./exits.ts";
-import { dnatProblems, nameProblems, positionProblems } from "./forward-problems.ts";
+import {
+  type NodeProblem,
+  dnatProblems,
+  nameProblems,
+  positionProblems,
+} from "./forward-problems.ts";
 import {
   NODE_TABLES,
   type NodeLink,
@@ -23,13 +28,10 @@ import {
   type NodeTable,
   type TakenOver,
 } from "./machine.ts";
-import { type NodeStep, describeStep, isRepair, itemOf, makeStep } from "./step.ts";
+import { overlapProblems } from "./overlaps.ts";
+import { type NodeStep, describeStep, itemOf, makeStep } from "./step.ts";
 import { judgeBridge } from "./takeover.ts";
 
-export interface NodeProblem {
-  readonly item: string;
-  readonly error: BrokerError;
-}
 export interface NodeReport {
   /** What was done, in order. */
   readonly made: readonly NodeStep[];
@@ -57,20 +59,12 @@ export async function planNode(network: NodeNetwork, ports: NodePorts): Promise<
 }
 
 /**
- * Throws `foreign-bridge` before anything is changed; any other failure is a problem of its one item. Rules that drop ranges
- * are written however often somebody takes them away; when they cannot be, those that stand stay, and where none stands the
- * bridge forwards nothing.
+ * Throws `foreign-bridge` before anything is changed; any other failure is a problem of its one item. When the rules that drop
+ * ranges cannot be written, those that stand stay, and where none stands the bridge forwards nothing.
  */
-export async function applyNode(
-  network: NodeNetwork,
-  ports: NodePorts,
-  mayRepair: (item: string) => boolean = () => true,
-): Promise<NodeReport> {
+export async function applyNode(network: NodeNetwork, ports: NodePorts): Promise<NodeReport> {
   const { steps, before, otherMtu, found, rules, released } = await look(network, ports);
-  const due = steps.filter(
-    (step) => dropsOf(step) !== "none" || !isRepair(step) || mayRepair(itemOf(step)),
-  );
-  remember(ports, due, before);
+  remember(ports, steps, before);
   const made: NodeStep[] = [];
   const undropped = undroppedRanges(network);
   const problems: NodeProblem[] = [...found];
@@ -85,7 +79,7 @@ export async function applyNode(
       closed ||= dropsOf(step) === "missing";
     }
   };
-  for (const step of due) if (!closed || !opensForwarding(step, network.bridge)) await make(step);
+  for (const step of steps) if (!closed || !opensForwarding(step, network.bridge)) await make(step);
   if (closed) {
     const closing = closeForwarding(network.bridge, ports.sysctls);
     if (closing.before !== closing.value) {
@@ -154,7 +148,12 @@ async function look(
   const desired = desiredNode(network);
   const { takenOver, sysctls: earlier } = ports.memory.load();
   const needed = new Set([...desired.sysctls, ...desired.bridgeSysctls].map(({ key }) => key));
-  const released = Object.fromEntries(Object.entries(earlier).filter(([key]) => !needed.has(key)));
+  // Earlier releases turned rp_filter off, and other traffic may rely on that until the next boot.
+  const isLeftOff = (key: string): boolean =>
+    key.endsWith("/rp_filter") && ports.sysctls.read(key) === "0";
+  const released = Object.fromEntries(
+    Object.entries(earlier).filter(([key]) => !needed.has(key) && !isLeftOff(key)),
+  );
   const { bridge: name, gateway, blocks = [] } = network;
   const bridge = judgeBridge({
     links,
@@ -181,14 +180,16 @@ async function look(
       ...(bridge.kind === "adoptable" ? { takenOver: asFound(bridge.link) } : {}),
       ...(rules === undefined ? {} : { newTables: unusedTables(rules) }),
     },
-    found:
-      rules === undefined
+    found: [
+      ...overlapProblems(network, links, ports.sysctls),
+      ...(rules === undefined
         ? []
         : [
             ...nameProblems(network),
             ...positionProblems(desired.chains, rules),
             ...dnatProblems(desired, rules, ports.sysctls),
-          ],
+          ]),
+    ],
     rules,
     released,
     otherMtu: links.filter(

@@ -13,7 +13,8 @@ import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
 import type { NodeBlock } from "#core/space/pool.ts";
 import { type BridgeBlocks, blocksOf, lentSubnets, sharedSubnets } from "./bridge-blocks.ts";
 import { isGoRule } from "./go-rules.ts";
-import type { NodeTable } from "./machine.ts";
+import type { DesiredSysctl, NodeTable } from "./machine.ts";
+import { sourceCheckSysctls } from "./source-checks.ts";
 import { coverOf } from "./uplinks.ts";
 
 export interface NodeNetwork extends BridgeBlocks {
@@ -36,14 +37,6 @@ export interface NodeNetwork extends BridgeBlocks {
   readonly manageIptables: boolean;
 }
 
-export interface DesiredSysctl {
-  readonly key: string;
-  readonly value: number;
-  /** `at-least`: raised, never lowered. */
-  readonly rule: "exactly" | "at-least";
-  /** Another value that works, and is left as it is. */
-  readonly tolerated?: number;
-}
 export interface DesiredChain {
   readonly table: NodeTable;
   /** The built-in chain that jumps to ours. */
@@ -132,27 +125,16 @@ function bridgeSysctlsOf(bridge: string): readonly DesiredSysctl[] {
 }
 
 function sysctlsOf(network: NodeNetwork): readonly DesiredSysctl[] {
-  const { bridge, subnet, primaryNic, secondaryNics, guestIsolation } = network;
+  const { bridge, subnet, guestIsolation } = network;
   // No rule is made for an IPv6 range: the node takes no IPv6 from the bridge, and so forwards none to the range either.
   const refusesIpv6 = subnet.family === 4 && network.dropCidrs.some(({ family }) => family === 6);
-  const nics = new Set([
-    "all",
-    "default",
-    bridge,
-    ...(primaryNic === undefined ? [] : [primaryNic]),
-    ...secondaryNics,
-  ]);
   const isSplit = sharedSubnets(network).length + lentSubnets(network).length > 0;
   const exactly = (key: string, value: number): DesiredSysctl => ({ key, value, rule: "exactly" });
   return [
     exactly(FORWARDING_KEY, 1),
     exactly(forwardingKey(bridge), 1),
     ...(refusesIpv6 ? [exactly(`net/ipv6/conf/${bridge}/disable_ipv6`, 1)] : []),
-    // GKE's netd keeps setting the primary NIC's filter to loose, which passes every source that has a route.
-    ...[...nics].map((nic) => ({
-      ...exactly(`net/ipv4/conf/${nic}/rp_filter`, 0),
-      ...(nic === primaryNic ? { tolerated: 2 } : {}),
-    })),
+    ...sourceCheckSysctls(network),
     // A redirect names a next hop that isolation forbids. The kernel sends it unless both settings are off.
     ...["all", bridge].map((nic) => exactly(`net/ipv4/conf/${nic}/send_redirects`, 0)),
     ...(guestIsolation === true

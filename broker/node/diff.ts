@@ -1,14 +1,9 @@
 // The steps from what is to what should be; none when the node is ready.
 
 import { type Mac, ipFamily } from "#core/address/address.ts";
-import {
-  BRIDGE_ALIAS,
-  type DesiredNode,
-  type DesiredSysctl,
-  advertisementsKey,
-} from "./desired.ts";
+import { BRIDGE_ALIAS, type DesiredNode, advertisementsKey } from "./desired.ts";
 import { chainText, dropState, isIntact, readChain, removalText } from "./firewall-text.ts";
-import type { NodeLink, NodeRules } from "./machine.ts";
+import type { DesiredSysctl, NodeLink, NodeRules } from "./machine.ts";
 import {
   type ObservedRule,
   type PolicyRule,
@@ -16,6 +11,7 @@ import {
   desiredRules,
   isOwnRule,
 } from "./policy-rules.ts";
+import { sourceCheckKey } from "./source-checks.ts";
 import type { NodeStep } from "./step.ts";
 import type { Takeover } from "./takeover.ts";
 
@@ -168,16 +164,23 @@ const IPV6 = "net/ipv6/conf/default/disable_ipv6";
  * where there is no IPv6.
  */
 function sysctlSteps(
-  { key, value, rule, tolerated = value }: DesiredSysctl,
+  { key, value, rule }: DesiredSysctl,
   observed: ObservedNode,
 ): readonly NodeStep[] {
   if (key.startsWith("net/ipv6/") && observed.sysctl(IPV6) === undefined) return [];
   const before = observed.sysctl(key);
   if (rule === "at-least" && (before === undefined || Number(before) >= value)) return [];
-  if (rule === "exactly" && (before === String(value) || before === String(tolerated))) return [];
+  if (rule === "exactly" && before === String(value)) return [];
+  if (rule === "if-strict" && !isStrict(before, observed)) return [];
   return [
     { step: "set-sysctl", key, value: String(value), ...(before === undefined ? {} : { before }) },
   ];
+}
+
+/** An interface that does not exist yet will get the default. */
+function isStrict(own: string | undefined, { sysctl }: ObservedNode): boolean {
+  const values = [own ?? sysctl(sourceCheckKey("default")), sysctl(sourceCheckKey("all"))];
+  return values.includes("1") && !values.includes("2");
 }
 
 function ruleSteps({ chains }: DesiredNode, rules: NodeRules | undefined): readonly NodeStep[] {

@@ -7,12 +7,12 @@ import { type DesiredChain, type DesiredNode, type NodeNetwork, isWildcard } fro
 import { readChain } from "./firewall-text.ts";
 import type { NodeRules, NodeSysctls } from "./machine.ts";
 
-interface ForwardProblem {
+export interface NodeProblem {
   readonly item: string;
   readonly error: BrokerError;
 }
 
-export function nameProblems(network: NodeNetwork): readonly ForwardProblem[] {
+export function nameProblems(network: NodeNetwork): readonly NodeProblem[] {
   const { bridge, primaryNic = "", secondaryNics, exitNics = [] } = network;
   const names = new Set([bridge, primaryNic, ...secondaryNics, ...exitNics].filter(isWildcard));
   if (names.size === 0) return [];
@@ -27,7 +27,7 @@ export function nameProblems(network: NodeNetwork): readonly ForwardProblem[] {
 export function positionProblems(
   chains: readonly DesiredChain[],
   rules: NodeRules,
-): readonly ForwardProblem[] {
+): readonly NodeProblem[] {
   return chains.flatMap((desired) => {
     if (desired.jump === "first") return [];
     const { blockedBy, unreachable } = readChain(rules, desired).position;
@@ -52,7 +52,7 @@ export function dnatProblems(
   { bridge, subnets }: DesiredNode,
   rules: NodeRules,
   sysctls: NodeSysctls,
-): readonly ForwardProblem[] {
+): readonly NodeProblem[] {
   if (sysctls.read("net/bridge/bridge-nf-call-iptables") === "1") return [];
   const affects = (line: string): boolean => {
     const target = parseIp(/ -j DNAT --to-destination ([\d.]+)/.exec(line)?.[1] ?? "");

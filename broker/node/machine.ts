@@ -54,12 +54,23 @@ export interface NodeSysctls {
   write(key: string, value: string): void;
 }
 
+export interface DesiredSysctl {
+  readonly key: string;
+  readonly value: number;
+  /** `at-least`: raised, never lowered. `if-strict`: set only where the reverse path filter is strict. */
+  readonly rule: "exactly" | "at-least" | "if-strict";
+}
+
 export const NODE_TABLES = ["mangle", "filter", "nat"] as const;
 export type NodeTable = (typeof NODE_TABLES)[number];
 export interface NodeRules {
   readonly backend: string;
   /** Lines of iptables-save by table. */
   readonly tables: Readonly<Record<NodeTable, readonly string[]>>;
+}
+export interface ChainName {
+  readonly table: NodeTable;
+  readonly chain: string;
 }
 export interface NodeFirewall {
   observe(): Promise<NodeRules>;
@@ -69,6 +80,8 @@ export interface NodeFirewall {
   dropEmpty(table: NodeTable): Promise<void>;
   /** Calls `changed` after a series of changes to nftables has ended. Legacy iptables reports no changes. */
   watch?(changed: () => void): Disposable;
+  /** A text that changes when these chains are flushed. It is cheap enough to ask for every second. */
+  sizes?(backend: string, chains: readonly ChainName[]): string;
 }
 
 /** A guest's address, and the index of the bridge. */

@@ -60,7 +60,7 @@ const kinds = {
   "write-rules": "iptables",
 } as const satisfies Record<NodeStep["step"], string>;
 
-/** Following another program's rule or route is no repair, and never waits. */
+/** Following another program's rule or route is no repair. */
 export const isRepair = (step: NodeStep): boolean =>
   step.step !== "write-rules" || step.change !== "update";
 

@@ -2,9 +2,15 @@
 
 import { toBrokerError } from "#core/errors.ts";
 import type { RouteTable } from "#core/ports.ts";
-import type { NodeProblem } from "./apply.ts";
-import { BRIDGE_ALIAS, type NodeNetwork, desiredNode, forwardingKey } from "./desired.ts";
+import {
+  BRIDGE_ALIAS,
+  FORWARDING_KEY,
+  type NodeNetwork,
+  desiredNode,
+  forwardingKey,
+} from "./desired.ts";
 import { readChain, removalText } from "./firewall-text.ts";
+import type { NodeProblem } from "./forward-problems.ts";
 import type { NodeLink, NodePorts } from "./machine.ts";
 import { describeRule, isOwnRule } from "./policy-rules.ts";
 import { GUARD_TABLES, REQUEST_TABLE, guardSets } from "./guard-sets.ts";
@@ -18,6 +24,8 @@ interface Removal {
   readonly item: string;
   readonly make: () => Promise<void> | void;
 }
+
+const SHOWN_USERS = 3;
 
 /** `rules`: only what would go on judging packets with nobody behind it; whoever has an address keeps the way to it. */
 export type Extent = "all" | "rules";
@@ -74,7 +82,7 @@ async function planTeardown(
     ...rules,
     ...(await routeRemovals(routes)),
     ...(bridge === undefined ? [] : bridgeRemovals(bridge, links, ports)),
-    ...sysctlRemovals(network, ports),
+    ...sysctlRemovals(network, ports, links),
   ];
 }
 
@@ -198,14 +206,45 @@ function bridgeRemovals(
   return mtu === bridge.mtu ? addresses : [...addresses, resize];
 }
 
+/**
+ * Docker, libvirt or a VPN that finds forwarding on leaves no record of needing it. So forwarding stays on while the host has
+ * an interface, besides ours and the uplinks, to which it may forward.
+ */
+function forwardingUsers(network: NodeNetwork, links: readonly NodeLink[]): readonly string[] {
+  const own = ["lo", network.bridge, network.primaryNic, ...network.secondaryNics];
+  return links
+    .filter(({ name, master }) => master === undefined && !own.includes(name))
+    .filter(
+      ({ addresses, peerNamespace }) =>
+        peerNamespace !== undefined || addresses.some(({ global }) => global),
+    )
+    .map(({ name }) => name);
+}
+
 /** Only what still has the value we wrote: whoever changed it since wants it so. */
-function sysctlRemovals(network: NodeNetwork, ports: NodePorts): readonly Removal[] {
+function sysctlRemovals(
+  network: NodeNetwork,
+  ports: NodePorts,
+  links: readonly NodeLink[],
+): readonly Removal[] {
   const before = ports.memory.load().sysctls;
   const closed = { key: forwardingKey(network.bridge), value: 0 };
   const { sysctls, bridgeSysctls } = desiredNode(network);
-  return [...sysctls, ...bridgeSysctls, closed].flatMap(({ key, value }) => {
+  // Earlier releases turned rp_filter off on more interfaces.
+  const unchecked = Object.keys(before)
+    .filter(
+      (key) =>
+        key.endsWith("/rp_filter") && !sysctls.some((one) => one.key === key && one.value === 0),
+    )
+    .map((key) => ({ key, value: 0 }));
+  const users = forwardingUsers(network, links).slice(0, SHOWN_USERS).join(", ");
+  return [...sysctls, ...bridgeSysctls, ...unchecked, closed].flatMap(({ key, value }) => {
     const old = before[key];
     if (old === undefined || ports.sysctls.read(key) !== String(value)) return [];
+    if (key === FORWARDING_KEY && users !== "") {
+      const item = `keep net.ipv4.ip_forward at 1, which ${users} may need; otherwise run sysctl -w net.ipv4.ip_forward=${old}`;
+      return [{ item, make: () => undefined }];
+    }
     const item = `set ${key.replaceAll("/", ".")} back to ${old}`;
     const make = (): void => {
       if (ports.sysctls.read(key) !== undefined) ports.sysctls.write(key, old);

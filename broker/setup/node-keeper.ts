@@ -1,17 +1,22 @@
 // Task: keeps the node as it should be: looks when the kernel says that something changed, and every ten seconds.
+// What guests' traffic depends on is compared every second.
 
 import type { BrokerError } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import { type NodeReport, applyNode } from "#broker/node/apply.ts";
-import type { NodeNetwork } from "#broker/node/desired.ts";
+import { createContests } from "#broker/node/contests.ts";
+import { type NodeNetwork, desiredNode } from "#broker/node/desired.ts";
 import { type RuleOwner, trackLostRules } from "#broker/node/lost-rules.ts";
 import type { NodeLink, NodePorts } from "#broker/node/machine.ts";
-import { createRepairBackoff } from "#broker/node/repair-backoff.ts";
+import { sourceCheckKey } from "#broker/node/source-checks.ts";
 import { isRepair, itemOf } from "#broker/node/step.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 
 /** The kernel says nothing about legacy iptables and sysctls. */
 export const CHECK_PERIOD = 10 * SECOND;
+const POLL_PERIOD = SECOND;
+/** The settings without which guests have no traffic. */
+const VITAL = /forward|rp_filter|proxy_arp/;
 /** kube-proxy changes large tables often. Checks that follow rule changes take at most one part in this many of the time. */
 const SHARE = 10;
 /** The plugins that follow ours in a conflist have written their rules this long after the ADD. */
@@ -30,8 +35,8 @@ export interface NodeKeeperOptions {
   readonly lostRules?: (owners: readonly RuleOwner[]) => void;
   /** The IDs of the containers that got an address since then. */
   readonly containersSince?: (time: Millis) => readonly string[];
-  /** Somebody else keeps changing this item; told once. */
-  readonly contested: (item: string) => void;
+  /** Another program has begun to undo this item again and again. `current` lists all such items for as long as that lasts. */
+  readonly contested: (item: string, current: () => readonly string[]) => void;
   /** What kept a whole check from being made, for example `foreign-bridge`. */
   readonly trouble: (error: BrokerError) => void;
   /** Checks can be made again. */
@@ -44,7 +49,9 @@ export interface NodeKeeper extends Keeper {
 
 export function createNodeKeeper(options: NodeKeeperOptions): NodeKeeper {
   const { network, ports, trouble, recovered } = options;
-  let backoff = createRepairBackoff(options.now);
+  const contests = createContests(options.now);
+  let hasDrifted = (): boolean => false;
+  let backend: string | undefined;
   let lastWanted = "";
   let lastProblems = "";
   let lastOthers = "";
@@ -66,12 +73,26 @@ export function createNodeKeeper(options: NodeKeeperOptions): NodeKeeper {
     const wanted = await network();
     // What is to be different now was changed by nobody else.
     const text = textOf(wanted);
-    if (text !== lastWanted) backoff = createRepairBackoff(options.now);
+    const isNew = text !== lastWanted;
     lastWanted = text;
     const read = options.now();
-    const report = await applyNode(wanted, ports, (item) => backoff.mayRepair(item));
-    for (const item of new Set(report.made.filter(isRepair).map(itemOf)))
-      if (backoff.repaired(item)) options.contested(item);
+    const sample = sampler(wanted, ports, backend);
+    const before = sample();
+    hasDrifted = () => false;
+    const report = await applyNode(wanted, ports);
+    const repaired = new Set(report.made.filter(isRepair).map(itemOf));
+    // A repair may be undone before a sample can be taken, so another check follows it.
+    const isSettled = repaired.size === 0 && backend === report.rules?.backend;
+    backend = report.rules?.backend;
+    hasDrifted = () => {
+      if (!isSettled) return true;
+      const { settings, rules } = sample();
+      // Legacy iptables shows only whole tables, which kube-proxy changes often.
+      const isDue = backend !== "legacy" || performance.now() >= restUntil;
+      return settings !== before.settings || (isDue && rules !== before.rules);
+    };
+    for (const item of isNew ? [] : repaired)
+      if (contests.repaired(item)) options.contested(item, () => contests.current());
     const problems = report.problems.map(({ item, error }) => `${item}: ${error.message}`).join();
     if (report.made.length > 0 || problems !== lastProblems) options.onReport(report);
     lastProblems = problems;
@@ -102,10 +123,40 @@ export function createNodeKeeper(options: NodeKeeperOptions): NodeKeeper {
       clearTimeout(timer);
       timer = setTimeout(() => keeper.touch(), Math.max(0, restUntil - performance.now())).unref();
     });
+    const poll = setInterval(() => hasDrifted() && keeper.touch(), POLL_PERIOD).unref();
     await keeper.run(signal);
+    clearInterval(poll);
     clearTimeout(timer);
   }
   return { ...keeper, apply, run };
+}
+
+interface Sample {
+  readonly settings: string;
+  readonly rules: string | undefined;
+}
+
+/** A sample that cannot be taken is empty. The next check reports the cause. */
+function sampler(
+  network: NodeNetwork,
+  ports: NodePorts,
+  backend: string | undefined,
+): () => Sample {
+  const { sysctls, chains } = desiredNode(network);
+  const keys = [
+    sourceCheckKey("all"),
+    ...sysctls.map(({ key }) => key).filter((key) => VITAL.test(key)),
+  ];
+  return () => {
+    try {
+      return {
+        settings: keys.map((key) => ports.sysctls.read(key)).join(),
+        rules: backend && ports.firewall.sizes?.(backend, chains),
+      };
+    } catch {
+      return { settings: "", rules: undefined };
+    }
+  };
 }
 
 const textOf = (network: NodeNetwork): string =>

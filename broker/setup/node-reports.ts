@@ -8,7 +8,7 @@ import type { NodeReport } from "#broker/node/apply.ts";
 import { describeStep, itemOf, kindOf } from "#broker/node/step.ts";
 import { lostRuleReports } from "./lost-rule-reports.ts";
 import type { NodeKeeperOptions } from "./node-keeper.ts";
-import type { Health } from "#broker/telemetry/health.ts";
+import type { Health, ProblemReport } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
 
 /** Items whose last state status shows; the oldest give way. */
@@ -79,16 +79,24 @@ export function nodeReports(
       [...(ledger?.leases() ?? [])].flatMap((lease) =>
         lease.attachment !== undefined && lease.since >= time ? lease.owner.containerId : [],
       ),
-    contested(item) {
-      const message = `another program keeps changing ${item}; the broker now repairs it less often`;
-      health.setItem(item, message);
-      telemetry.log.warn({ item }, message);
+    contested(item, current) {
+      health.warn("setup", () => contestReport(current()));
+      telemetry.log.warn({ item }, `another program keeps changing ${item}`);
     },
     trouble(error) {
       health.warn("node", inWords(error));
       telemetry.log.warn({ code: error.code }, error.message);
     },
     recovered: () => health.clear("node"),
+  };
+}
+
+function contestReport(items: readonly string[]): ProblemReport | undefined {
+  if (items.length === 0) return undefined;
+  return {
+    what: `Another program keeps changing ${items.slice(0, SHOWN).join(", ")}`,
+    why: "the broker repairs each change, but guests may lose packets until it has",
+    next: "stop the job that reloads the firewall or the network settings; nft monitor names a process that changes rules",
   };
 }
 

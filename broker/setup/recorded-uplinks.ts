@@ -73,13 +73,13 @@ export function createUplinks(input: UplinksInput): Keeper | undefined {
     indexOf: (nic) => nics.indexOf(nic),
     now: input.now,
     onChange: (changes) => report(changes, telemetry),
-    contested(change) {
+    contested(change, current) {
       const item = describeUplinkChange(change);
       const message =
         change.change === "delete-agent-route"
           ? "the guest agent keeps putting back its local route for this node's addresses; switch that off: docs/gke.md"
-          : `another program keeps undoing ${item}; the broker now repairs it less often`;
-      health.warn("uplinks", message);
+          : `another program keeps undoing ${item}`;
+      health.warn("uplinks", () => (current().length > 0 ? message : undefined));
       telemetry.log.warn({ item }, message);
     },
     trouble: input.services.trouble,

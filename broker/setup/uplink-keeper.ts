@@ -3,7 +3,7 @@
 import { type Mac, parseIp, parseMac } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
 import { MINUTE, type Millis } from "#core/time.ts";
-import { createRepairBackoff } from "#broker/node/repair-backoff.ts";
+import { createContests } from "#broker/node/contests.ts";
 import {
   type Uplink,
   type UplinkChange,
@@ -33,13 +33,13 @@ export interface UplinkKeeperOptions {
   readonly now: () => Millis;
   readonly onChange: (changes: readonly UplinkChange[]) => void;
   /** Somebody else keeps undoing this change; told once. */
-  readonly contested: (change: UplinkChange) => void;
+  readonly contested: (change: UplinkChange, current: () => readonly string[]) => void;
   readonly trouble: ReportTrouble;
 }
 
 export function createUplinkKeeper(options: UplinkKeeperOptions): Keeper {
   const { port, now } = options;
-  const backoff = createRepairBackoff(now);
+  const contests = createContests(now);
   const gateways = new Map<number, { readonly mac: Mac; readonly at: Millis }>();
 
   const gatewayMac = async (link: number, attachment: Attachment): Promise<Mac | undefined> => {
@@ -89,14 +89,13 @@ export function createUplinkKeeper(options: UplinkKeeperOptions): Keeper {
   };
 
   const putRight = async (desired: UplinkState, { subnets }: UplinkNetwork): Promise<string[]> => {
-    const changes = diffUplinks(desired, await port.observe(), subnets).filter(
-      (change) => insists(change) || backoff.mayRepair(describeUplinkChange(change)),
-    );
+    const changes = diffUplinks(desired, await port.observe(), subnets);
     if (changes.length === 0) return [];
     const answers = await port.apply(changes);
     const made = changes.filter((_, index) => answers[index] === undefined);
     for (const change of made)
-      if (backoff.repaired(describeUplinkChange(change))) options.contested(change);
+      if (contests.repaired(describeUplinkChange(change)))
+        options.contested(change, () => contests.current());
     if (made.length > 0) options.onChange(made);
     return answers.flatMap((error) => error?.message ?? []);
   };
@@ -108,6 +107,3 @@ export function createUplinkKeeper(options: UplinkKeeperOptions): Keeper {
     look,
   });
 }
-
-/** While an agent's route stands, guests are not reached at all: it goes however often it comes back. */
-const insists = ({ change }: UplinkChange): boolean => change === "delete-agent-route";

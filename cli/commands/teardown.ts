@@ -152,7 +152,10 @@ interface Options {
   readonly keepLeases?: true;
 }
 
-const nodeStep = (detail: string): Step => ({ action: "remove", target: "node", detail });
+const nodeStep = (detail: string): Step =>
+  detail.startsWith("keep ")
+    ? { action: "keep", target: "node", detail: detail.slice("keep ".length) }
+    : { action: "remove", target: "node", detail };
 
 /** Whoever has an address keeps it: another daemon serves them from now on. */
 async function handOver(

@@ -1,4 +1,4 @@
-// The keeper's rhythm: soon after a change, every ten seconds without one, more slowly against an opponent.
+// The keeper's rhythm: soon after a change, every ten seconds without one, as promptly against an opponent.
 
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { type Mac, ip } from "#core/address/address.ts";
@@ -108,13 +108,38 @@ it("repairs what the kernel does not tell of within a period, and what it tells 
   for (let count = 0; count < 50; count++) keeper.touch();
   await vi.advanceTimersByTimeAsync(1_000);
   expect(settings.get(FORWARD)).toBe("1");
-  expect(reports.map((report) => report.made.length)).toEqual([13, 1, 1]);
+  expect(reports.map((report) => report.made.length)).toEqual([10, 1, 1]);
+  expect(contested).toEqual([]);
 
-  settings.set(FORWARD, "0");
-  await vi.advanceTimersByTimeAsync(CHECK_PERIOD);
-  expect(settings.get(FORWARD)).toBe("0");
+  for (let count = 0; count < 20; count++) {
+    settings.set(FORWARD, "0");
+    await vi.advanceTimersByTimeAsync(1_500);
+    expect(settings.get(FORWARD)).toBe("1");
+  }
   expect(contested).toEqual(["sysctl net.ipv4.ip_forward"]);
   expect(troubles).toEqual([]);
+});
+
+it("reports an opponent while it acts, and no longer", async () => {
+  const { ports, settings } = fakeMachine();
+  const health = new Health();
+  const keeper = createNodeKeeper({
+    network: () => Promise.resolve(network),
+    ports,
+    now: Date.now,
+    ...nodeReports(health, quietTelemetry(Date.now), async () => undefined),
+  });
+  await keeper.apply();
+  void keeper.run(stop.signal);
+  for (let count = 1; count <= 6; count++) {
+    settings.set(FORWARD, "0");
+    await vi.advanceTimersByTimeAsync(2_000);
+    expect(health.warnings().join().includes("keeps changing sysctl net.ipv4.ip_forward")).toBe(
+      count >= 3,
+    );
+  }
+  await vi.advanceTimersByTimeAsync(7 * CHECK_PERIOD);
+  expect(health.warnings()).toEqual([]);
 });
 
 it("takes its own changes of mind for nobody else's", async () => {

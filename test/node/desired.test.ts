@@ -74,13 +74,21 @@ it("no chains for an IPv6 subnet, nor where iptables are another's to manage", (
   expect(rules({ ...local, subnet: prefix("fd00::/64"), gateway: ip("fd00::1") })).toEqual([]);
 });
 
-it("Volcengine 9: rp_filter is off on all, default, the bridge and every NIC of ours", () => {
-  const keys = desiredNode({ ...local, secondaryNics: ["eth1"] }).sysctls.map(
-    (sysctl) => sysctl.key,
-  );
-  for (const name of ["all", "default", "cni0", "eth0", "eth1"]) {
-    expect(keys).toContain(`net/ipv4/conf/${name}/rp_filter`);
-  }
+it("Volcengine 9: rp_filter is off only where an interface has no address, and loose where routes may be asymmetric", () => {
+  const filters = (changed: Partial<typeof local>) =>
+    desiredNode({ ...local, ...changed }).sysctls.flatMap(({ key, value }) =>
+      key.endsWith("/rp_filter") ? `${key.split("/")[3]}=${value}` : [],
+    );
+  expect(filters({})).toEqual(["cni0=2"]);
+  expect(filters({ platform: "gke" })).toEqual(["cni0=2", "eth0=2"]);
+  expect(filters({ platform: "volcengine", secondaryNics: ["eth1"] })).toEqual([
+    "cni0=2",
+    "eth0=2",
+    "all=0",
+    "eth1=0",
+  ]);
+  const moved = { subnet: prefix("10.8.0.0/24"), gateway: ip("10.8.0.1"), ips: [ip("10.8.0.9")] };
+  expect(filters({ blocks: [moved] })).toEqual(["cni0=2", "eth0=2"]);
 });
 
 it("a further block has its gateway on the bridge; of a shared one only what is leased is routed there", () => {

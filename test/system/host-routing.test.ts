@@ -75,14 +75,14 @@ describe("routing rules", () => {
     await become();
   });
 
-  it("netd's loose reverse path filter stays, and a strict one is turned off", async () => {
+  it("netd's loose reverse path filter stays, and a strict one becomes loose", async () => {
     await using node = openNode();
     for (const [set, left] of [
       ["2", "2"],
-      ["1", "0"],
+      ["1", "2"],
     ]) {
       run(`sysctl -qw net.ipv4.conf.uplink.rp_filter=${set}`);
-      await applyNode(network, node.ports);
+      await applyNode({ ...network, platform: "gke" }, node.ports);
       expect(run("sysctl -n net.ipv4.conf.uplink.rp_filter").trim()).toBe(left);
     }
   });
@@ -137,7 +137,7 @@ describe("a VPN as the way out, under a DROP policy", () => {
     using guest = await addGuest("a", "10.9.0.5");
     expect([guest.pings(FAR), vpn.pings("10.9.0.5")]).toEqual([true, false]);
     run("ip route replace default via 203.0.113.2");
-    await applyNode(network, node.ports, () => false);
+    await applyNode(network, node.ports);
     expect(run("iptables-save")).not.toContain("vpn0");
   });
 });

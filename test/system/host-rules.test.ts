@@ -21,8 +21,7 @@ describe.each(["nft", "legacy"] as const)("iptables-%s", (backend) => {
     using two = await addGuest("b", "10.9.0.6");
     iptables("-A FORWARD -s 10.9.0.5 -j REJECT");
     iptables("-A FORWARD -j REJECT");
-    // The move does not wait for the back-off of repairs.
-    expect((await applyNode(network, node.ports, () => false)).problems).toEqual([]);
+    expect((await applyNode(network, node.ports)).problems).toEqual([]);
     expect([one.pings(OUTSIDE), two.pings(OUTSIDE)]).toEqual([false, true]);
     expect((await applyNode(network, node.ports)).made).toEqual([]);
 
