@@ -110,7 +110,10 @@ export function keptInWords({ network, fileName }: NetworkFile): string {
     network === guestNetwork.network
       ? `containerd and CRI-O use the first file, ${fileName}, which gives containers no address`
       : `containers use ${network} (${fileName}) by default`;
-  return `${containerNetwork.fileName} is not written: ${use}, and changing the default needs your consent`;
+  const byName = /podman|nerdctl/.test(fileName)
+    ? `. Podman and nerdctl keep their own default even then, and need --network ${containerNetwork.network}; podman with netavark cannot use it`
+    : "";
+  return `${containerNetwork.fileName} is not written: ${use}, and changing the default needs your consent${byName}`;
 }
 
 /** Byte order, as Go sorts names. */

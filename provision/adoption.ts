@@ -89,6 +89,7 @@ export function planAdoption(
     warnings: [
       ...warningsOf(request, pool),
       ...enclosingNetworks(subnet, request, facts),
+      ...(cloud ? [] : defaultNetworks(subnet)),
       ...warnings,
     ],
     pool: cloud
@@ -144,6 +145,22 @@ function enclosingNetworks(
         `${formatPrefix(subnet)} is inside ${cidr} on ${nic}. Make sure that no host or DHCP server there uses these addresses`,
     );
 }
+
+/** These programs create their network with the first container or VM, so the host may not show it yet. */
+const DEFAULT_NETWORKS = {
+  podman: "10.88.0.0/16",
+  Docker: "172.17.0.0/16",
+  nerdctl: "10.4.0.0/24",
+  libvirt: "192.168.122.0/24",
+};
+
+const defaultNetworks = (subnet: Prefix): readonly string[] =>
+  Object.entries(DEFAULT_NETWORKS)
+    .filter(([, cidr]) => overlapsText(cidr, subnet))
+    .map(
+      ([program, cidr]) =>
+        `${formatPrefix(subnet)} overlaps ${cidr}, the default network of ${program}. If this host will run ${program}, choose another --subnet`,
+    );
 
 /** As recorded, once some are. On Volcengine packets come in by cards without an address; elsewhere there are none. */
 function secondaryNics(

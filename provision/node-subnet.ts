@@ -30,13 +30,13 @@ export function subnetOf(text: string | undefined, absent: boolean): Prefix {
   if (text === undefined)
     throw refuse(
       "no subnet is given",
-      "name the block this node may use, for example --subnet 10.88.100.0/24",
+      "name the block this node may use, for example --subnet 10.77.100.0/24",
     );
   const subnet = parsePrefix(text);
   if (subnet === undefined || hasHostBits(text))
     throw refuse(
       `${absent ? "the pool's subnet" : "--subnet"} ${text} is not a block`,
-      "write it as 10.88.100.0/24",
+      "write it as 10.77.100.0/24",
     );
   const fault = subnetFault(subnet);
   if (fault !== undefined) throw refuse(`--subnet ${text} ${fault.reason}`, fault.hint);

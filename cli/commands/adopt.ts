@@ -45,7 +45,7 @@ export function adoptCommand(context: Context): Command {
     .addOption(outputOption());
   addSettings(command, "adopt").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net adopt --platform local --subnet 10.88.100.0/24 --manage-iptables\n  cocoon-net adopt --platform local --subnet 10.88.0.0/16 --pool-size 500 --dry-run\n  cocoon-net adopt --platform local --store etcd://10.0.0.5:2379\n  cocoon-net adopt --platform local --subnet 10.88.100.0/24 --manage-iptables --make-default\n  cocoon-net adopt --platform gke --subnet 172.20.100.0/24\n  cocoon-net adopt --platform volcengine --subnet 172.20.100.0/24 --ips-file ips.txt --verify\n  cocoon-net adopt --dns 10.0.0.2\n\nA repeated adopt keeps the settings that you leave out. It asks before it removes an address in use or changes\nthe node name or gateway. Without a terminal it then needs --yes, or exits with 5.",
+    "\nExamples:\n  cocoon-net adopt --platform local --subnet 10.77.100.0/24 --manage-iptables\n  cocoon-net adopt --platform local --subnet 10.77.0.0/16 --pool-size 500 --dry-run\n  cocoon-net adopt --platform local --store etcd://10.0.0.5:2379\n  cocoon-net adopt --platform local --subnet 10.77.100.0/24 --manage-iptables --make-default\n  cocoon-net adopt --platform gke --subnet 172.20.100.0/24\n  cocoon-net adopt --platform volcengine --subnet 172.20.100.0/24 --ips-file ips.txt --verify\n  cocoon-net adopt --dns 10.0.0.2\n\nA repeated adopt keeps the settings that you leave out. It asks before it removes an address in use or changes\nthe node name or gateway. Without a terminal it then needs --yes, or exits with 5.",
   );
   return command.action(async () => {
     const config = await context.config(command);

@@ -31,7 +31,7 @@ export function initCommand(context: Context): Command {
     .addOption(outputOption());
   addSettings(command, "init").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net init --platform gke --subnet 172.20.100.0/24 --pool-size 253\n  cocoon-net init --platform volcengine --subnet 172.20.100.0/24 --dry-run\n  cocoon-net init --platform gke --store etcd://10.0.0.5:2379\n  cocoon-net init --subnet 172.20.100.0/24 --output json\n\nAfter a failure, run init again to resume, or cocoon-net teardown to undo it.\nA repeated init keeps the settings that you leave out. It asks before it removes addresses or changes\nthe node name or gateway. Without a terminal it then needs --yes, or exits with 5.\nExit code 8: done and usable, with fewer addresses than asked for.\nWithout a cloud: cocoon-net adopt --platform local --subnet 10.88.100.0/24 --manage-iptables",
+    "\nExamples:\n  cocoon-net init --platform gke --subnet 172.20.100.0/24 --pool-size 253\n  cocoon-net init --platform volcengine --subnet 172.20.100.0/24 --dry-run\n  cocoon-net init --platform gke --store etcd://10.0.0.5:2379\n  cocoon-net init --subnet 172.20.100.0/24 --output json\n\nAfter a failure, run init again to resume, or cocoon-net teardown to undo it.\nA repeated init keeps the settings that you leave out. It asks before it removes addresses or changes\nthe node name or gateway. Without a terminal it then needs --yes, or exits with 5.\nExit code 8: done and usable, with fewer addresses than asked for.\nWithout a cloud: cocoon-net adopt --platform local --subnet 10.77.100.0/24 --manage-iptables",
   );
   return command.action(async () => {
     const config = await context.config(command);

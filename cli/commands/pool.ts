@@ -29,7 +29,7 @@ function addCommand(context: Context): Command {
     .addOption(outputOption());
   addSettings(add, "pool").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net pool add 10.88.101.0/24\n  cocoon-net pool add\n\nThe broker first claims the block in its central store and attaches it in the cloud, where it has them.\nNo lease changes. The block's first host address becomes its gateway.\nIf the command is interrupted and cocoon-net status shows no new block, run it again.\nOn Volcengine, use cocoon-net init --pool-size instead.",
+    "\nExamples:\n  cocoon-net pool add 10.77.101.0/24\n  cocoon-net pool add\n\nThe broker first claims the block in its central store and attaches it in the cloud, where it has them.\nNo lease changes. The block's first host address becomes its gateway.\nIf the command is interrupted and cocoon-net status shows no new block, run it again.\nOn Volcengine, use cocoon-net init --pool-size instead.",
   );
   return add.action(
     async (
@@ -60,7 +60,7 @@ function removeCommand(context: Context): Command {
     .addOption(outputOption());
   addSettings(remove, "pool").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net pool remove 10.88.101.0/24\n\nThe block allocates nothing more. Its pods and VMs keep their addresses.\nAfter the last lease, the broker detaches the block in the cloud and frees it in the central store.\nOn an adopted cloud node, detach the range yourself afterwards.\nTo cancel, run cocoon-net pool add with the same block.",
+    "\nExamples:\n  cocoon-net pool remove 10.77.101.0/24\n\nThe block allocates nothing more. Its pods and VMs keep their addresses.\nAfter the last lease, the broker detaches the block in the cloud and frees it in the central store.\nOn an adopted cloud node, detach the range yourself afterwards.\nTo cancel, run cocoon-net pool add with the same block.",
   );
   return remove.action(async (subnet: string, { dryRun }: { readonly dryRun?: true }) => {
     const client = context.client(await context.config(remove));

@@ -37,6 +37,6 @@ export function subnetFault(subnet: Prefix): SubnetFault | undefined {
   if (clash === undefined) return undefined;
   return {
     reason: `overlaps ${formatPrefix(clash)}, which cannot be routed to a host`,
-    hint: "give a private block, for example 10.88.100.0/24",
+    hint: "give a private block, for example 10.77.100.0/24",
   };
 }

@@ -22,7 +22,7 @@ import { runCommand } from "./run-command.ts";
 const request: AdoptionRequest = {
   platform: "local",
   nodeName: "node-1",
-  subnet: "10.88.100.0/24",
+  subnet: "10.77.100.0/24",
   bridge: "cni0",
   dns: ["8.8.8.8"],
   dropCidr: [],
@@ -66,23 +66,23 @@ describe("the plan", () => {
     expect(size).toBe(253);
     expect(pool).toMatchObject({
       platform: "local",
-      gateway: "10.88.100.1",
+      gateway: "10.77.100.1",
       primaryNIC: "eth0",
       updatedAt: NOW,
       manageIptables: false,
     });
     expect([pool.ips?.length, pool.ips?.[0], pool.ips?.at(-1)]).toEqual([
       253,
-      "10.88.100.2",
-      "10.88.100.254",
+      "10.77.100.2",
+      "10.77.100.254",
     ]);
   });
 
   test.each([
     ["part of a subnet", { poolSize: 5 }, 5, 5],
-    ["a gateway in the middle", { poolSize: 3, gateway: "10.88.100.2" }, 3, 3],
+    ["a gateway in the middle", { poolSize: 3, gateway: "10.77.100.2" }, 3, 3],
     ["a large subnet is not listed", { subnet: "10.0.0.0/8" }, 16_777_213, undefined],
-    ["a small one", { subnet: "10.88.100.0/30" }, 1, 1],
+    ["a small one", { subnet: "10.77.100.0/30" }, 1, 1],
   ])("%s", (_what, change, size, listed) => {
     const result = plan(change);
     expect([result.size, result.pool.ips?.length]).toEqual([size, listed]);
@@ -128,8 +128,8 @@ describe("the plan", () => {
     ["loopback", { subnet: "127.1.0.0/16" }, {}, "127.0.0.0/8"],
     ["link-local", { subnet: "169.254.0.0/16" }, {}, "169.254.0.0/16, which cannot be routed"],
     ["multicast", { subnet: "230.0.0.0/8" }, {}, "224.0.0.0/3"],
-    ["gateway outside", { gateway: "10.88.101.1" }, {}, "does not lie in 10.88.100.0/24"],
-    ["gateway is broadcast", { gateway: "10.88.100.255" }, {}, "network or broadcast"],
+    ["gateway outside", { gateway: "10.77.101.1" }, {}, "does not lie in 10.77.100.0/24"],
+    ["gateway is broadcast", { gateway: "10.77.100.255" }, {}, "network or broadcast"],
     ["pool too large", { poolSize: 254 }, {}, "more than the 253 addresses"],
     ["subnet of a NIC", { subnet: "192.0.2.0/24" }, {}, "in use on eth0"],
     ["NIC that is not there", { primaryNic: "eth9" }, {}, "eth9 does not exist"],
@@ -138,7 +138,7 @@ describe("the plan", () => {
       "another pool exists",
       { subnet: "10.99.0.0/24" },
       { existing: plan().pool },
-      "already has the pool 10.88.100.0/24",
+      "already has the pool 10.77.100.0/24",
     ],
     [
       "init made the pool in the cloud",
@@ -157,7 +157,7 @@ describe("the plan", () => {
   });
 
   test("the bridge's own address is no obstacle", () => {
-    expect(refusal({}, { addresses: [{ nic: "cni0", ip: "10.88.100.1" }] })).toBe("accepted");
+    expect(refusal({}, { addresses: [{ nic: "cni0", ip: "10.77.100.1" }] })).toBe("accepted");
   });
 });
 

@@ -8,7 +8,7 @@ import { startNode } from "#test/kit/serving-node.ts";
 import { commandsBySection } from "#test/packaging/guide-page.ts";
 
 test("reserve an address, name its VM, and release it", async () => {
-  await using node = await startNode({ subnet: "10.88.100.0/24" });
+  await using node = await startNode({ subnet: "10.77.100.0/24" });
   const sections = await commandsBySection("guests.md");
   expect([...sections.keys()]).toEqual([
     "Reserve an address",

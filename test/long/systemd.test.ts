@@ -121,7 +121,7 @@ test.each(["From the .deb", "From a clone"] as const)("%s", async (way) => {
     sh(`cd ${from}; ${await section(way)}; cd /; rm -r ${from}`);
   const booted = () => sh("systemctl is-system-running --wait || systemctl --failed");
   const expectWorkingNode = async () => {
-    expect(await sh(container(PING))).toContain("inet 10.88.100.");
+    expect(await sh(container(PING))).toContain("inet 10.77.100.");
     await sh(ATTACH_VM);
     await using guest = await bootGuest({
       namespace: net.lab,

@@ -57,7 +57,7 @@ test("getting-started.md starts a VM, and a container that pings it", async () =
   await run(`mount --bind ${await staticBusybox()} /bin/busybox`, ...mountCgroups());
   const said = await run(...commands.filter((command) => !command.startsWith("apt ")));
   expect(said).toContain("3 packets transmitted, 3 packets received");
-  expect(said).toContain("10.88.100.3");
+  expect(said).toContain("10.77.100.3");
 });
 
 test("doctor reports a disabled unit and missing NAT, its remedies help, and only a bad reload fails", async () => {
@@ -67,7 +67,7 @@ test("doctor reports a disabled unit and missing NAT, its remedies help, and onl
       ({ check }: { check: string }) => ["start at boot", "outbound traffic"].includes(check),
     );
   await run(
-    "cocoon-net adopt --platform local --subnet 10.88.100.0/24",
+    "cocoon-net adopt --platform local --subnet 10.77.100.0/24",
     "systemctl start cocoon-net",
   );
   const found = await findings();
@@ -83,12 +83,12 @@ test("doctor reports a disabled unit and missing NAT, its remedies help, and onl
 });
 
 test.each([
-  ["-A POSTROUTING -s 10.88.0.0/16 -j SNAT --to-source 192.0.2.1", true],
+  ["-A POSTROUTING -s 10.77.0.0/16 -j SNAT --to-source 192.0.2.1", true],
   ["-A POSTROUTING -o eth0 -j MASQUERADE", true],
-  ["\t\tip saddr 10.88.100.0/24 masquerade", true],
+  ["\t\tip saddr 10.77.100.0/24 masquerade", true],
   ["-A POSTROUTING -s 172.17.0.0/16 ! -o docker0 -j MASQUERADE", false],
-  ["-A POSTROUTING ! -s 10.88.0.0/16 -j MASQUERADE", false],
+  ["-A POSTROUTING ! -s 10.77.0.0/16 -j MASQUERADE", false],
   ["-A KUBE-POSTROUTING -j MASQUERADE --random-fully", false],
 ])("%s counts as NAT for the pool: %s", (rule, counts) => {
-  expect(translates(rule, ip("10.88.100.1"))).toBe(counts);
+  expect(translates(rule, ip("10.77.100.1"))).toBe(counts);
 });
