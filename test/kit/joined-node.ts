@@ -1,0 +1,61 @@
+// Node `one` with its real part in a cluster, and without a bridge. Its tasks do not run yet.
+
+import { expect } from "vitest";
+import { ip } from "#core/address/address.ts";
+import { Ledger } from "#core/ledger/ledger.ts";
+import type { Platform } from "#core/platforms.ts";
+import { joinCluster } from "#broker/cluster/join-cluster.ts";
+import { Health } from "#broker/telemetry/health.ts";
+import { loadConfig } from "#config/load.ts";
+import { systemClock } from "#service/system-clock.ts";
+import { blankPool } from "#state/pool-file.ts";
+import { BOOT, pool } from "#test/core/lease-fixtures.ts";
+import { leasingOn } from "./leasing-on.ts";
+import { quietTelemetry } from "./services-on.ts";
+
+const never = () => expect.unreachable("nothing moves");
+const telemetry = quietTelemetry();
+
+export async function joinedNode(address: string, stateDir: string, platform: Platform) {
+  const ledger = new Ledger();
+  const health = new Health();
+  const flags = { stateDir };
+  const config = await loadConfig({ flags, environment: {}, readFile: () => undefined });
+  const recorded = {
+    ...blankPool,
+    platform,
+    nodeName: "one",
+    subnet: "10.1.7.0/24",
+    gateway: ip("10.1.7.1"),
+    dnsServers: [],
+    dropInternalAccess: false,
+    dropCIDRs: [],
+    updatedAt: "",
+  };
+  const part = await joinCluster(
+    {
+      config,
+      recorded,
+      served: { config, recorded, onChange: () => undefined },
+      pool: pool("10.1.7.0/24"),
+      services: { ledger, leasing: leasingOn(ledger), onCommit: () => undefined },
+      ports: {
+        isPresent: () => false,
+        watch: () => undefined,
+        macOnPort: never,
+        isNewcomer: never,
+        portName: never,
+        ranJustBefore: () => [],
+        left: never,
+        arrived: never,
+      },
+      end: async () => undefined,
+      clock: { ...systemClock, ahead: () => 0 },
+      bootId: BOOT,
+      health,
+      telemetry,
+    },
+    address,
+  );
+  return { part, health, ledger };
+}
