@@ -2,9 +2,12 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { BrokerError, inWords } from "#core/errors.ts";
+import { formatPrefix } from "#core/address/prefix.ts";
+import { furtherPrefixes, hostedAddresses, isInService } from "#core/holdings/holdings.ts";
 import type { ClusterSubnetOptions } from "#broker/offline/cluster-subnet.ts";
 import type { Config } from "#config/load.ts";
 import { type PoolFile, readPoolFile, writePoolFile } from "#state/pool-file.ts";
+import { holdingsOf } from "#state/pool-holdings.ts";
 import type { Context } from "./context.ts";
 import { makeStateFolder } from "./state-folder.ts";
 
@@ -41,9 +44,14 @@ export async function freeInCluster(
   pool: PoolFile,
 ): Promise<void> {
   const { freeFurther } = await import("#broker/offline/cluster-subnet.ts");
+  const holdings = holdingsOf(pool);
+  const further = [
+    ...furtherPrefixes(holdings, isInService).map(formatPrefix),
+    ...hostedAddresses(holdings),
+  ];
   await freeFurther(config, pool, () => context.store(config)).catch((thrown: unknown) =>
     context.terminal.err(
-      `warning: ${pool.blocks.flatMap(({ subnet, ips }) => ips ?? subnet).join(" ")} is still assigned to this node in the cluster: ${inWords(thrown)}\nto free it, run ${forgetting(pool.nodeName)}\n`,
+      `warning: ${further.join(" ")} is still assigned to this node in the cluster: ${inWords(thrown)}\nto free it, run ${forgetting(pool.nodeName)}\n`,
     ),
   );
 }

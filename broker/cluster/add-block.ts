@@ -7,13 +7,21 @@ import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
 import { BrokerError } from "#core/errors.ts";
 import { capabilitiesOf, isCloud } from "#core/platforms.ts";
 import { poolSize } from "#core/space/pool.ts";
+import { addBlocks, forgetBlocks, keepBlock, openBlocks } from "#core/holdings/changes.ts";
+import {
+  furtherBlock,
+  furtherPrefixes,
+  isInService,
+  isSamePrefix,
+} from "#core/holdings/holdings.ts";
+import { takenIn } from "#core/holdings/use.ts";
 import { furtherBlocks, reserveBlocks, reserveNamed } from "#cluster/growth/further-blocks.ts";
 import { type PoolRecord, join } from "#cluster/growth/growth-saga.ts";
-import { withBlocks, withoutBlocks } from "#cluster/growth/recorded-blocks.ts";
 import { readCluster } from "#cluster/cluster-settings.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import { type CloudHands, type NodeMachine, openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import type { PoolFile } from "#state/pool-file.ts";
+import { holdingsOf } from "#state/pool-holdings.ts";
 import { MOST_BLOCKS } from "./block-supply.ts";
 import type { Exclusively } from "./one-at-a-time.ts";
 import type { ClusterPart } from "./join-cluster.ts";
@@ -21,7 +29,6 @@ import type { Joined } from "./joined.ts";
 import { howToEnlarge, isPodCidrPool, parseBlock, refuseOverlap } from "./new-block.ts";
 import type { GrowingNode } from "./node-grower.ts";
 import { poolRecord } from "./pool-record.ts";
-import { takenIn } from "./pool-use.ts";
 
 type Node = GrowingNode & {
   readonly config: { readonly kubernetes: boolean };
@@ -57,8 +64,8 @@ async function addBlock(
   const named = request.subnet === undefined ? undefined : parseBlock(request.subnet);
   const joined = membership && joinedNow(membership);
   const signal = AbortSignal.any([node.signal, joined?.ended ?? node.signal]);
-  const given = { pool: node.pool, space: node.services.ledger.space };
-  const record = poolRecord(node.config, given, signal);
+  const { space } = node.services.ledger;
+  const record = poolRecord(node.config, { pool: node.pool, space }, signal);
   const file = await record.read();
   const answer = (block: Prefix | undefined, steps: string[]): BlockAnswer => ({
     subnet: block && formatPrefix(block),
@@ -67,10 +74,8 @@ async function addBlock(
     size: Number(poolSize(node.pool.sets.flat())),
   });
   if (named !== undefined && isOpen(file, named)) {
-    const subnet = formatPrefix(named);
-    if (!file.blocks.some((one) => one.subnet === subnet && one.draining === true))
-      return answer(named, []);
-    if (!dryRun) await record.edit((before) => withKept(before, subnet));
+    if (furtherBlock(holdingsOf(file), named)?.state === "open") return answer(named, []);
+    if (!dryRun) await record.edit((before) => keepBlock(before, named));
     return answer(named, ["pool.json"]);
   }
   refuseImpossible(file, request, joined !== undefined, node.config.kubernetes);
@@ -87,7 +92,7 @@ async function addBlock(
 
   const subnet = formatPrefix(block);
   await record.edit((before) =>
-    withKept(withBlocks(before, [block], machine === undefined ? "open" : "there"), subnet),
+    keepBlock((machine === undefined ? openBlocks : addBlocks)(before, [block]), block),
   );
   if (machine !== undefined) {
     using hands = openCloudHands();
@@ -99,7 +104,7 @@ async function addBlock(
           ...work,
           central: joined.central,
           member: { ...joined.member, node: file.nodeName },
-          isUnused: (one) => takenIn(given, one) === 0,
+          isUnused: (one) => takenIn(space, one) === 0,
         },
         [block],
       );
@@ -108,12 +113,8 @@ async function addBlock(
   return { ...answer(block, steps), ...(routedByNodes && { routedByNodes }) };
 }
 
-/** Also cancels the block's removal. */
-const withKept = (blocks: PoolFile["blocks"], subnet: string): PoolFile["blocks"] =>
-  blocks.map((one) => (one.subnet === subnet ? { ...one, kept: true, draining: undefined } : one));
-
-const isOpen = ({ blocks }: PoolFile, block: Prefix): boolean =>
-  blocks.some(({ subnet, ips }) => subnet === formatPrefix(block) && ips === undefined);
+const isOpen = (file: PoolFile, block: Prefix): boolean =>
+  furtherPrefixes(holdingsOf(file), isInService).some((one) => isSamePrefix(one, block));
 
 export function joinedNow(membership: Membership): Joined {
   const joined = membership.joined();
@@ -245,8 +246,8 @@ async function attachAlone(
     throw thrown;
   });
   const isAttached = (await hands.look(machine, signal)).holds.includes(subnet);
-  if (isAttached) return record.edit((before) => withBlocks(before, [block], "open"));
-  if (refusal) await record.edit((before) => withoutBlocks(before, [block]));
+  if (isAttached) return record.edit((before) => openBlocks(before, [block]));
+  if (refusal) await record.edit((before) => forgetBlocks(before, [block]));
   throw (
     refusal ??
     new BrokerError("cloud-unavailable", `the cloud does not show ${subnet} on this machine`, {

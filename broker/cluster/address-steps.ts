@@ -16,9 +16,12 @@ import type { Ledger } from "#core/ledger/ledger.ts";
 import { putLease } from "#core/ledger/record.ts";
 import { isOfPool } from "#core/space/pool.ts";
 import type { DecisionTime, Millis } from "#core/time.ts";
+import { formatPrefix } from "#core/address/prefix.ts";
+import { giveUpAddress, hostAddress } from "#core/holdings/changes.ts";
+import { type Holdings, blockAround, hasAddress } from "#core/holdings/holdings.ts";
 import type { Move } from "#cluster/moves/move-record.ts";
-import { hasAddress, homeOf, poolWith, poolWithout } from "#state/pool-address.ts";
 import type { PoolFile } from "#state/pool-file.ts";
+import { editHoldings, holdingsOf, subnetOf } from "#state/pool-holdings.ts";
 import type { LeaseMirror } from "./lease-mirror.ts";
 import type { MovePorts } from "./move-ports.ts";
 import { type ChangePool, inBatches } from "./pool-batches.ts";
@@ -58,6 +61,13 @@ export function addressSteps(options: AddressStepOptions) {
   const { leasing, pool, ports, ahead } = options;
   const { ledger } = leasing;
   const changePool = inBatches(options.changePool);
+  const change = (edit: (holdings: Holdings) => Holdings): Promise<void> =>
+    changePool((file) => {
+      const edited = editHoldings(edit)(file);
+      return edited === file ? undefined : edited;
+    });
+  const host = (ip: Ip, home: Move["home"]): Promise<void> =>
+    change((holdings) => hostAddress(holdings, ip, { ...home, subnet: subnetOf(home) }));
 
   /** What is served is behind it for a moment. */
   async function readPool(): Promise<PoolFile | undefined> {
@@ -68,7 +78,7 @@ export function addressSteps(options: AddressStepOptions) {
 
   async function inPoolFile(ip: Ip, has: typeof hasAddress): Promise<boolean> {
     const file = await readPool();
-    return file !== undefined && has(file, ip);
+    return file !== undefined && has(holdingsOf(file), ip);
   }
 
   /** Waits briefly until the served pool has gained or lost one of the addresses. */
@@ -94,7 +104,7 @@ export function addressSteps(options: AddressStepOptions) {
   async function drop(ip: Ip): Promise<void> {
     const isKnown = isOfPool(pool, ip) || ledger.lease(ip)?.state === "leased";
     if (!isKnown && !(await inPoolFile(ip, hasAddress))) return;
-    await changePool((file) => poolWithout(file, ip));
+    await change((holdings) => giveUpAddress(holdings, ip));
     await handOver(ip, ledger.lease(ip)?.mac, false);
     for (let waits = 0; waits < DROP_WAITS && isOfPool(pool, ip); waits++) await poolChange([ip]);
   }
@@ -111,23 +121,24 @@ export function addressSteps(options: AddressStepOptions) {
     const onPort = lease?.state === "leased" ? await ports.macOnPort(lease) : undefined;
     let home = move.home;
     let refused: string | undefined;
-    await changePool((file) => {
-      home = homeOf(file, ip) ?? home;
-      const rest = poolWithout(file, ip);
+    await change((holdings) => {
+      const block = blockAround(holdings, ip);
+      if (block !== undefined)
+        home = { subnet: formatPrefix(block.subnet), gateway: block.gateway };
       const facts = {
         // The address may have been leased since the port was looked for.
         hasPort: onPort !== undefined || ledger.lease(ip)?.sequence !== lease?.sequence,
         hasJustLeft: follows !== undefined && options.hasJustLeft(follows),
       };
       // An address that has left the pool must finish its move, or no node would have it.
-      if (rest !== undefined) refused = reasonToKeep(ledger, ip, move, facts) ?? noRoute;
-      return refused === undefined ? rest : undefined;
+      if (hasAddress(holdings, ip)) refused = reasonToKeep(ledger, ip, move, facts) ?? noRoute;
+      return refused === undefined ? giveUpAddress(holdings, ip) : holdings;
     });
     if (refused !== undefined) return { refused };
     const needsBlock = isClaimed(move) && (follows !== undefined || lease?.state === "leased");
     const outcome = await handOver(ip, onPort ?? lease?.mac, needsBlock);
     if (outcome !== "ended") {
-      await changePool((file) => poolWith(file, ip, home));
+      await host(ip, home);
       return { refused: KEPT[outcome] };
     }
     if (isOfPool(pool, ip)) await poolChange([ip]);
@@ -164,7 +175,7 @@ export function addressSteps(options: AddressStepOptions) {
       ports.arrived(lease.mac, ip, home.gateway);
     if (reservedFor !== undefined)
       await leasing.submit("RESERVE", (state) => decideTakeReservation(state, ip, reservedFor));
-    await changePool((file) => poolWith(file, ip, home));
+    await host(ip, home);
     if (!isOfPool(pool, ip)) return false;
     const held = ledger.lease(ip);
     // While it was not in the pool, nothing of it was noted.

@@ -2,12 +2,13 @@
 
 import { formatPrefix, guestAddresses, parsePrefix } from "#core/address/prefix.ts";
 import { BrokerError } from "#core/errors.ts";
+import { type Holdings, furtherPrefixes, isInService } from "#core/holdings/holdings.ts";
+import { takenIn } from "#core/holdings/use.ts";
 import { reserveBlocks } from "#cluster/growth/further-blocks.ts";
 import { type Growing, type PoolRecord, join, leave, resume } from "#cluster/growth/growth-saga.ts";
-import { openBlocks } from "#cluster/growth/recorded-blocks.ts";
-import type { PoolFile } from "#state/pool-file.ts";
+import { holdingsOf } from "#state/pool-holdings.ts";
 import type { Joined } from "./joined.ts";
-import { type GivenPool, takenIn } from "./pool-use.ts";
+import type { GivenPool } from "./pool-record.ts";
 import type { Supply, Work } from "./supply.ts";
 
 /** One transaction of the store changes as many; an interface on Google Cloud takes 150 alias ranges, those of others included. */
@@ -20,7 +21,7 @@ export interface BlockSupplyOptions {
   /** The signal ends what waits for the broker. */
   readonly record: (signal: AbortSignal) => PoolRecord;
   /** The further blocks that the broker goes by. */
-  readonly blocks: () => PoolFile["blocks"];
+  readonly holdings: () => Holdings;
   /** Blocks that this process has seen on the machine. */
   readonly certain: Set<string>;
 }
@@ -34,25 +35,27 @@ export function blockSupply(options: BlockSupplyOptions): Supply {
     member,
     record: options.record(signal),
     hands,
-    isUnused: (block) => takenIn(given, block) === 0,
+    isUnused: (block) => takenIn(given.space, block) === 0,
     signal,
   });
   return {
     ended,
     blocks: () =>
-      openBlocks(options.blocks().filter(({ kept }) => kept !== true)).map((block) => ({
-        name: formatPrefix(block),
-        size: guestAddresses(block),
-        taken: takenIn(given, block),
-      })),
+      furtherPrefixes(options.holdings(), (one) => isInService(one) && !one.isKept).map(
+        (block) => ({
+          name: formatPrefix(block),
+          size: guestAddresses(block),
+          taken: takenIn(given.space, block),
+        }),
+      ),
     async resume(work) {
       const about = growing(work);
       await resume(about, certain);
-      const { blocks } = await about.record.read();
-      for (const block of openBlocks(blocks)) certain.add(formatPrefix(block));
+      const holdings = holdingsOf(await about.record.read());
+      for (const block of furtherPrefixes(holdings, isInService)) certain.add(formatPrefix(block));
     },
     async take(count, work) {
-      const most = MOST_BLOCKS - openBlocks(options.blocks()).length;
+      const most = MOST_BLOCKS - furtherPrefixes(options.holdings(), isInService).length;
       if (most <= 0) throw tooMany();
       const more = await reserveBlocks(central, member, Math.min(count, most));
       await join(growing(work), more);

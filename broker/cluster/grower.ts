@@ -4,8 +4,9 @@ import { type FurtherBlock, nextGrowth } from "#core/cluster/growth.ts";
 import { type BrokerError, toBrokerError } from "#core/errors.ts";
 import type { GrowthEvent } from "#core/events.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
+import { freeIn } from "#core/holdings/use.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
-import { type GivenPool, freeIn } from "./pool-use.ts";
+import type { GivenPool } from "./pool-record.ts";
 import type { SuppliedBlock, Supply, Work } from "./supply.ts";
 
 /** Pods come together: their leases share a look. */
@@ -98,7 +99,7 @@ export function createGrower(options: GrowerOptions): Grower {
     }
     const growth = nextGrowth(
       {
-        free: freeIn(given) + (options.probes?.() ?? 0),
+        free: freeIn(given.space, given.pool) + (options.probes?.() ?? 0),
         blocks: watched(supply.blocks()),
         isDry: now() - refused < DRY,
       },

@@ -2,8 +2,11 @@
 // is asked, and pool.json says what was asked for until it has come.
 
 import { randomUUID } from "node:crypto";
-import { parsePrefix, prefixSize } from "#core/address/prefix.ts";
+import type { Ip } from "#core/address/address.ts";
+import { parsePrefix, prefixSize, singlePrefix } from "#core/address/prefix.ts";
 import { BrokerError } from "#core/errors.ts";
+import { takenIn } from "#core/holdings/use.ts";
+import type { TakenPrefixes } from "#core/space/space.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import {
   type Filling,
@@ -15,7 +18,6 @@ import {
 } from "#state/interface-addresses.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { type Attachment, provisioningOf } from "#state/provisioning-journal.ts";
-import { type GivenPool, takenOf } from "./pool-use.ts";
 import type { Supply, Work } from "./supply.ts";
 
 /** Network, gateway and broadcast address: the cloud gives none of them away. */
@@ -33,12 +35,15 @@ export interface InterfaceRecord {
 export interface InterfaceSupplyOptions {
   /** pool.json as the broker goes by it. */
   readonly served: () => PoolFile;
-  readonly given: Pick<GivenPool, "space">;
+  readonly given: { readonly space: TakenPrefixes };
   /** The signal ends what waits for the broker. */
   readonly record: (signal: AbortSignal) => InterfaceRecord;
 }
 
 export function interfaceSupply({ served, given, record }: InterfaceSupplyOptions): Supply {
+  const takenOf = (ips: readonly Ip[]): number =>
+    ips.filter((ip) => takenIn(given.space, singlePrefix(ip)) > 0).length;
+
   async function change(eniID: string, addresses: number, work: Work): Promise<boolean> {
     const filling = { eniID, addresses, token: randomUUID() };
     return finish(
@@ -54,7 +59,7 @@ export function interfaceSupply({ served, given, record }: InterfaceSupplyOption
     const before = attachmentsOf(pool).find((one) => one.eniID === eniID)?.ips ?? [];
     const end = (ips: readonly string[]) =>
       record(signal).edit((found) => withFilled(found, eniID, ips));
-    if (addresses === 0 && takenOf(given, addressesOf({ ips: before })) > 0) {
+    if (addresses === 0 && takenOf(addressesOf({ ips: before })) > 0) {
       await end(before);
       return false;
     }
@@ -83,7 +88,7 @@ export function interfaceSupply({ served, given, record }: InterfaceSupplyOption
       return further.flatMap((one) => {
         const ips = givenOf(provisioning, one);
         if (ips.length === 0) return [];
-        return { name: one.eniID, size: ips.length, taken: takenOf(given, ips) };
+        return { name: one.eniID, size: ips.length, taken: takenOf(ips) };
       });
     },
     async resume(work) {

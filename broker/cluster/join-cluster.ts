@@ -12,8 +12,8 @@ import type { Lease } from "#core/ledger/lease.ts";
 import type { Closed } from "#core/ports.ts";
 import { SECOND } from "#core/time.ts";
 import { isOfPool, poolSize } from "#core/space/pool.ts";
+import { furtherPrefixes, hostedAddresses, isInService } from "#core/holdings/holdings.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
-import { openBlocks } from "#cluster/growth/recorded-blocks.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import { openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import { openCentralStore, shownAddress } from "#cluster/open-store.ts";
@@ -23,6 +23,7 @@ import type { Config } from "#config/load.ts";
 import { readMachineUuid } from "#state/machine-file.ts";
 import { MEMBER_FILE, readPromises } from "#state/member-file.ts";
 import type { PoolFile } from "#state/pool-file.ts";
+import { holdingsOf } from "#state/pool-holdings.ts";
 import { runTasks } from "#broker/task.ts";
 import { checkMachine, twinError } from "./clone-check.ts";
 import { LeaseMirror } from "./lease-mirror.ts";
@@ -219,9 +220,11 @@ const usageOf = ({
 });
 
 /** An address that is leaving stays listed for a moment after the pool has let it go. */
-const furtherOf = ({ blocks }: PoolFile, pool: Pool): readonly Prefix[] => [
-  ...openBlocks(blocks),
-  ...blocks.flatMap(({ ips = [] }) => ips.filter((ip) => isOfPool(pool, ip)).map(singlePrefix)),
+const furtherOf = (file: PoolFile, pool: Pool): readonly Prefix[] => [
+  ...furtherPrefixes(holdingsOf(file), isInService),
+  ...hostedAddresses(holdingsOf(file))
+    .filter((ip) => isOfPool(pool, ip))
+    .map(singlePrefix),
 ];
 
 /** Undefined where the metadata server does not answer. */

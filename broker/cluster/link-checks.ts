@@ -1,15 +1,16 @@
 // What a node without a cloud learns from its link: that it is a clone, or that addresses have left it.
 
 import { type Ip, ipFromNumber, parseIp } from "#core/address/address.ts";
-import { parsePrefix, prefixLast } from "#core/address/prefix.ts";
+import { type Prefix, prefixLast } from "#core/address/prefix.ts";
 import type { Pool } from "#core/address/range.ts";
 import { decideHandOver } from "#core/decide/hand-over.ts";
 import { inWords } from "#core/errors.ts";
 import type { LinkWitness } from "#core/ports.ts";
 import { isOfPool } from "#core/space/pool.ts";
+import { servedBlocks } from "#core/holdings/holdings.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
-import type { AddressHome } from "#state/pool-address.ts";
 import type { PoolFile } from "#state/pool-file.ts";
+import { holdingsOf } from "#state/pool-holdings.ts";
 import type { MovesLedger } from "./address-steps.ts";
 
 export interface LinkChecks {
@@ -35,9 +36,7 @@ export function linkChecks(options: Options): LinkChecks {
     telemetry.log.warn(`cannot ask the other nodes by ARP: ${inWords(thrown)}`);
   }
 
-  function* servedIn({ subnet }: AddressHome): Generator<Ip> {
-    const block = parsePrefix(subnet);
-    if (block?.family !== 4) return;
+  function* servedIn(block: Prefix): Generator<Ip> {
     for (let value = block.base; value <= prefixLast(block); value++)
       if (isOfPool(pool, ipFromNumber(4, value))) yield ipFromNumber(4, value);
   }
@@ -51,9 +50,9 @@ export function linkChecks(options: Options): LinkChecks {
       return mac && `the machine ${mac} has its address ${address} and its gateway`;
     },
     async endMoved() {
-      const blocks = [recorded, ...recorded.blocks].map((home) => ({
-        gateway: home.gateway,
-        addresses: () => servedIn(home),
+      const blocks = servedBlocks(holdingsOf(recorded)).map(({ subnet, gateway }) => ({
+        gateway,
+        addresses: () => servedIn(subnet),
       }));
       const moved = (await link.hosted(blocks).catch(unasked)) ?? [];
       for (const ip of moved) {
@@ -69,7 +68,7 @@ export function linkChecks(options: Options): LinkChecks {
 export async function isHosted(
   link: LinkWitness | undefined,
   ip: Ip,
-  { gateway }: AddressHome,
+  { gateway }: { readonly gateway: Ip },
 ): Promise<boolean> {
   const hosted = await link?.hosted([{ gateway, addresses: () => [ip].values() }]);
   return hosted?.has(ip) === true;

@@ -7,8 +7,14 @@ import { type Prefix, isSingle, overlaps, prefixAddress } from "#core/address/pr
 import { isSame } from "#core/cluster/move.ts";
 import { BrokerError } from "#core/errors.ts";
 import { capabilitiesOf } from "#core/platforms.ts";
+import {
+  furtherPrefixes,
+  hasAddress,
+  hostedAddresses,
+  isHome,
+  isInService,
+} from "#core/holdings/holdings.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
-import { openBlocks } from "#cluster/growth/recorded-blocks.ts";
 import { parseBlock } from "#cluster/keys.ts";
 import { seeAddress } from "#cluster/moves/move-view.ts";
 import { moveBetween } from "#cluster/moves/new-move.ts";
@@ -17,8 +23,8 @@ import { readBlock } from "#cluster/records.ts";
 import { MAX_BLOCKS, type Member } from "#cluster/registration.ts";
 import { settle } from "#cluster/settle.ts";
 import type { Revision } from "#cluster/store.ts";
-import { hasAddress, isHome } from "#state/pool-address.ts";
 import type { PoolFile } from "#state/pool-file.ts";
+import { holdingsOf } from "#state/pool-holdings.ts";
 
 export interface Compared {
   /** What the node lists, and others own. */
@@ -41,16 +47,17 @@ export async function compareAddresses(
 ): Promise<Compared> {
   const { store, keys } = central;
   const me = { node, epoch };
-  const strays = file.blocks.flatMap(({ ips = [] }) => ips);
+  const holdings = holdingsOf(file);
+  const strays = hostedAddresses(holdings);
   const elsewhere = [];
-  for (const block of [subnet, ...openBlocks(file.blocks)])
+  for (const block of [subnet, ...furtherPrefixes(holdings, isInService)])
     elsewhere.push(
       ...(await singlesIn(central, block)).filter(({ holder }) => !isSame(holder, me)),
     );
   const found = strays.length === 0 ? [] : await store.get(strays.map(keys.single));
   const doubtful = new Map<Ip, { readonly is: Revision | "absent"; readonly value?: string }>();
   for (const { ip, revision } of elsewhere)
-    if (hasAddress(file, ip)) doubtful.set(ip, { is: revision });
+    if (hasAddress(holdings, ip)) doubtful.set(ip, { is: revision });
   for (const [index, ip] of strays.entries()) {
     const entry = found[index];
     const read = readBlock(entry?.value ?? "");
@@ -77,8 +84,8 @@ export async function compareAddresses(
   return {
     lost: others.union(new Set(doubtful.keys())).difference(own),
     missing: new Set(
-      [...file.away.filter((ip) => isHome(file, ip)), ...singles].filter(
-        (ip) => !hasAddress(file, ip) && !others.has(ip),
+      [...file.away.filter((ip) => isHome(holdings, ip)), ...singles].filter(
+        (ip) => !hasAddress(holdings, ip) && !others.has(ip),
       ),
     ),
   };

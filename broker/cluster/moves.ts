@@ -11,13 +11,14 @@ import { isCloud } from "#core/platforms.ts";
 import type { LinkWitness } from "#core/ports.ts";
 import { isOfPool } from "#core/space/pool.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
+import { hasAddress, isHome } from "#core/holdings/holdings.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { type Move, leavingChanges } from "#cluster/moves/move-record.ts";
 import { type KnownMove, readMoves } from "#cluster/moves/read-moves.ts";
 import { readBlock } from "#cluster/records.ts";
 import type { Member } from "#cluster/registration.ts";
 import { type Condition, type KeyChange, MAX_PAGE } from "#cluster/store.ts";
-import { hasAddress, isHome } from "#state/pool-address.ts";
+import { holdingsOf } from "#state/pool-holdings.ts";
 import { type AddressStepOptions, addressSteps } from "./address-steps.ts";
 import { isHosted } from "./link-checks.ts";
 import { type OwnInCloud, compareAddresses, fetchMissing } from "./moved-addresses.ts";
@@ -160,7 +161,8 @@ export function createMoves(options: MovesOptions): Moves {
         const file = await readPool();
         const refused =
           file?.away.includes(ip) === true ? LOST : "it is not an address of its pool";
-        const next = file !== undefined && hasAddress(file, ip) ? { held: true } : { refused };
+        const next =
+          file !== undefined && hasAddress(holdingsOf(file), ip) ? { held: true } : { refused };
         await record({ ...move, ...next });
       } else if (isLeaving && move.refused === "") {
         const done =

@@ -11,8 +11,10 @@ import {
 } from "#core/address/prefix.ts";
 import { BrokerError } from "#core/errors.ts";
 import { capabilitiesOf, isCloud } from "#core/platforms.ts";
+import { isClosed, isSamePrefix } from "#core/holdings/holdings.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import type { PoolFile } from "#state/pool-file.ts";
+import { holdingsOf } from "#state/pool-holdings.ts";
 
 const NOT_UNICAST = ["0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/3"];
 const ANOTHER = "choose a range that nothing in your network uses";
@@ -76,10 +78,11 @@ export function refuseOverlap(
     }
   };
   refuse(NOT_UNICAST, "which hosts cannot use");
-  // A block without addresses is left from an interrupted attempt.
-  const others = file.blocks.filter(({ subnet, ips }) => subnet !== name || ips?.length !== 0);
+  const { first, further } = holdingsOf(file);
+  // A closed block is left from an interrupted attempt.
+  const others = further.filter((one) => !isClosed(one) || !isSamePrefix(one.subnet, block));
   refuse(
-    [file, ...others].map(({ subnet }) => subnet),
+    [first, ...others].map(({ subnet }) => formatPrefix(subnet)),
     "which the node already serves",
   );
   refuse(host.addresses, "a network of this host");

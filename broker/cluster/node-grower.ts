@@ -5,13 +5,14 @@ import { inWords } from "#core/errors.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import type { Change } from "#core/ledger/record.ts";
 import { capabilitiesOf } from "#core/platforms.ts";
-import { recordedBlocks } from "#cluster/growth/recorded-blocks.ts";
+import { furtherPrefixes } from "#core/holdings/holdings.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import { openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import type { Config } from "#config/load.ts";
 import { fillingsOf } from "#state/interface-addresses.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
+import { holdingsOf } from "#state/pool-holdings.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
 import { blockSupply } from "./block-supply.ts";
@@ -19,8 +20,7 @@ import { type Grower, createGrower } from "./grower.ts";
 import { interfaceSupply } from "./interface-supply.ts";
 import type { ClusterPart } from "./join-cluster.ts";
 import type { Joined } from "./joined.ts";
-import { interfaceRecord, poolRecord } from "./pool-record.ts";
-import type { GivenPool } from "./pool-use.ts";
+import { type GivenPool, interfaceRecord, poolRecord } from "./pool-record.ts";
 import type { Supply } from "./supply.ts";
 
 export interface GrowingNode {
@@ -65,7 +65,7 @@ export function nodeGrower(
     isIdle() {
       if (machineOf(served.recorded).machine === undefined) return true;
       const provisioning = provisioningOf(served.recorded);
-      const isGrown = recordedBlocks(served.recorded.blocks).length > 0;
+      const isGrown = furtherPrefixes(holdingsOf(served.recorded)).length > 0;
       return provisioning?.growing !== true && !isGrown && fillingsOf(provisioning).length === 0;
     },
     supply,
@@ -105,7 +105,7 @@ function blocks(
         joined: now,
         given,
         record: (signal) => poolRecord(config, given, signal),
-        blocks: () => served.recorded.blocks,
+        holdings: () => holdingsOf(served.recorded),
         certain,
       });
       last = { joined: now, supply };

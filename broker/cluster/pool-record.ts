@@ -1,22 +1,30 @@
 // pool.json as the grower changes it: never while init or teardown is half done, and with the broker behind it.
 
-import { formatPrefix } from "#core/address/prefix.ts";
+import { type Prefix, singlePrefix } from "#core/address/prefix.ts";
+import type { Pool } from "#core/address/range.ts";
 import { BrokerError } from "#core/errors.ts";
 import { isOfPool } from "#core/space/pool.ts";
 import { SECOND } from "#core/time.ts";
+import { furtherPrefixes, isSamePrefix } from "#core/holdings/holdings.ts";
+import { freeIn, takenIn } from "#core/holdings/use.ts";
+import type { TakenPrefixes } from "#core/space/space.ts";
 import type { PoolRecord } from "#cluster/growth/growth-saga.ts";
-import { openBlocks, recordedBlocks } from "#cluster/growth/recorded-blocks.ts";
 import { type PoolPaths, changePoolFile } from "#state/change-pool-file.ts";
 import { addressesOf } from "#state/interface-addresses.ts";
 import { type PoolFile, readPoolFile } from "#state/pool-file.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
+import { editHoldings, holdingsOf } from "#state/pool-holdings.ts";
 import { pause } from "#broker/task.ts";
 import type { InterfaceRecord } from "./interface-supply.ts";
-import { type GivenPool, freeIn, isGiven, takenOf } from "./pool-use.ts";
 
 /** The broker follows its file within this time, as a rule at once. */
 const TAKEN_UP = 30 * SECOND;
 const LOOK = SECOND / 20;
+
+export interface GivenPool {
+  readonly pool: Pool;
+  readonly space: TakenPrefixes;
+}
 
 export function poolRecord(paths: PoolPaths, given: GivenPool, signal: AbortSignal): PoolRecord {
   return {
@@ -25,20 +33,22 @@ export function poolRecord(paths: PoolPaths, given: GivenPool, signal: AbortSign
       return checked(pool, paths);
     },
     async edit(change) {
-      let concerned: PoolFile["blocks"] = [];
-      const open = new Set<string>();
+      let concerned: readonly Prefix[] = [];
+      let open: readonly Prefix[] = [];
       await changePoolFile(paths, (found) => {
-        const pool = checked(found, paths);
-        const blocks = change(pool.blocks);
-        concerned = [...pool.blocks, ...blocks];
-        for (const block of openBlocks(blocks.filter(({ draining }) => draining !== true)))
-          open.add(formatPrefix(block));
-        return { ...pool, blocks, updatedAt: new Date().toISOString() };
+        const before = checked(found, paths);
+        const after = editHoldings(change)(before);
+        concerned = [before, after].flatMap((file) => furtherPrefixes(holdingsOf(file)));
+        open = furtherPrefixes(holdingsOf(after), ({ state }) => state === "open");
+        return { ...after, updatedAt: new Date().toISOString() };
       });
       const isTakenUp = (): boolean =>
-        recordedBlocks(concerned).every((block) =>
-          open.has(formatPrefix(block)) ? isGiven(given, block) : freeIn(given, block) === 0,
-        );
+        concerned.every((block) => {
+          const ranges = given.pool.sets.flat().filter(({ subnet }) => isSamePrefix(subnet, block));
+          return open.some((one) => isSamePrefix(one, block))
+            ? ranges.length > 0
+            : freeIn(given.space, { ...given.pool, sets: [ranges] }) === 0;
+        });
       await until(isTakenUp, paths, signal);
     },
   };
@@ -59,7 +69,9 @@ export function interfaceRecord(
       const known = (provisioningOf(pool)?.attachments ?? []).flatMap(addressesOf);
       const isTakenUp = (): boolean =>
         known.every(
-          (ip) => listed.has(ip) === isOfPool(given.pool, ip) || takenOf(given, [ip]) > 0,
+          (ip) =>
+            listed.has(ip) === isOfPool(given.pool, ip) ||
+            takenIn(given.space, singlePrefix(ip)) > 0,
         );
       await until(isTakenUp, paths, signal);
       return pool;

@@ -8,11 +8,14 @@ import { BrokerError, inWords } from "#core/errors.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { poolSize } from "#core/space/pool.ts";
 import { SECOND } from "#core/time.ts";
+import { closeBlocks, drainBlock, forgetBlocks, openBlocks } from "#core/holdings/changes.ts";
+import { furtherBlock, furtherPrefixes, isBeingRemoved } from "#core/holdings/holdings.ts";
+import { takenIn } from "#core/holdings/use.ts";
 import { freeBlocks, furtherBlocks, markLeaving } from "#cluster/growth/further-blocks.ts";
-import { recordedBlocks, withBlocks, withoutBlocks } from "#cluster/growth/recorded-blocks.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import { openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import type { PoolFile } from "#state/pool-file.ts";
+import { holdingsOf } from "#state/pool-holdings.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import { cloudMachine, joinedNow } from "./add-block.ts";
 import type { Exclusively } from "./one-at-a-time.ts";
@@ -20,7 +23,6 @@ import type { ClusterPart } from "./join-cluster.ts";
 import { parseBlock } from "./new-block.ts";
 import type { GrowingNode } from "./node-grower.ts";
 import { poolRecord } from "./pool-record.ts";
-import { takenIn } from "./pool-use.ts";
 
 type Node = GrowingNode & {
   readonly signal: AbortSignal;
@@ -46,7 +48,7 @@ export function blockRemover(
 ): BlockRemover {
   const { served, health } = node;
   const draining = (): readonly Prefix[] =>
-    recordedBlocks(served.recorded.blocks.filter((block) => block.draining === true));
+    furtherPrefixes(holdingsOf(served.recorded), isBeingRemoved);
   const keeper = createKeeper({
     name: "block-removal",
     trouble: (error) => health.warn(FAILED, `a drained block is not removed: ${inWords(error)}`),
@@ -80,10 +82,7 @@ async function remove(
   const record = recordOf(node, node.signal);
   refuseImpossible(node, await record.read(), block);
   if (membership !== undefined) joinedNow(membership);
-  if (!dryRun)
-    await record.edit((blocks) =>
-      blocks.map((one) => (one.subnet === subnet ? { ...one, kept: true, draining: true } : one)),
-    );
+  if (!dryRun) await record.edit((before) => drainBlock(before, block));
   const removed = dryRun
     ? isUnused(node, membership, block)
     : await finish(node, membership, block);
@@ -93,7 +92,7 @@ async function remove(
 
 function refuseImpossible({ services }: Node, file: PoolFile, block: Prefix): void {
   const subnet = formatPrefix(block);
-  const added = recordedBlocks(file.blocks).map(formatPrefix);
+  const added = furtherPrefixes(holdingsOf(file)).map(formatPrefix);
   if (subnet === file.subnet)
     throw new BrokerError("invalid-request", `${subnet} is the node's own subnet`, {
       hint: "only added blocks can be removed; cocoon-net teardown removes the whole node",
@@ -118,7 +117,7 @@ const leasedIn = ({ services }: Node, block: Prefix): Ip[] =>
 /** Where another node can get the block next, its addresses must also have cooled down. */
 function isUnused(node: Node, membership: Membership | undefined, block: Prefix): boolean {
   const { ledger } = node.services;
-  if (takenIn(ledger, block) === 0) return true;
+  if (takenIn(ledger.space, block) === 0) return true;
   if (membership !== undefined || machineOf(node.served.recorded).machine !== undefined)
     return false;
   const isReserved = [...ledger.reservations.all()].some(({ ip }) => containsIp(block, ip));
@@ -136,11 +135,11 @@ async function finish(
   const signal = AbortSignal.any([node.signal, joined?.ended ?? node.signal]);
   const record = recordOf(node, signal);
   const file = await record.read();
-  const isDraining = file.blocks.some((one) => one.subnet === subnet && one.draining === true);
-  if (!isDraining || !isUnused(node, membership, block)) return false;
-  await record.edit((blocks) => withBlocks(blocks, [block], "closed"));
+  const held = furtherBlock(holdingsOf(file), block);
+  if (!held || !isBeingRemoved(held) || !isUnused(node, membership, block)) return false;
+  await record.edit((before) => closeBlocks(before, [block]));
   if (!isUnused(node, membership, block)) {
-    await record.edit((blocks) => withBlocks(blocks, [block], "open"));
+    await record.edit((before) => openBlocks(before, [block]));
     return false;
   }
   if (joined === undefined) await detach(file, block, signal);
@@ -153,7 +152,7 @@ async function finish(
     await detach(file, block, signal);
     await freeBlocks(joined.central, member, own);
   }
-  await record.edit((blocks) => withoutBlocks(blocks, [block]));
+  await record.edit((before) => forgetBlocks(before, [block]));
   node.telemetry.record({ event: "pool.shrunk", blocks: [subnet] });
   return true;
 }

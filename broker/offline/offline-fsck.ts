@@ -51,7 +51,7 @@ export async function fsckOffline(
     routes,
     trouble: (about, error) => tell(`${troubleText(about)}: ${error?.message}`),
     moment: () => ({ now: clock.now(), bootId }),
-    pool: poolOf(served, config.poolFile),
+    pool: poolOf(served),
     evidence: openEvidence({ netlink, routes, bridge, namespaces }),
     inspection: openInspection(netlink, bridge, namespaces),
     mirror: openMirror({

@@ -26,7 +26,7 @@ export async function readStoredNode(
   const { condition, detail, records } = (await readServedLedger(config.ledgerPath)).ledger;
   if (condition === "missing") return undefined;
   if (condition === "damaged") warn(`the ledger is damaged, so leases may be missing: ${detail}`);
-  const pool = poolOf(await readServedPool(config.poolFile), config.poolFile);
+  const pool = poolOf(await readServedPool(config.poolFile));
   const ledger = new Ledger();
   ledger.fill(records);
   return {

@@ -1,12 +1,20 @@
 // Task: takes up the addresses that pool.json lists as soon as the file changes: new ones are given, gone ones are not.
 
 import type { Ip } from "#core/address/address.ts";
-import { type Prefix, containsIp, parsePrefix } from "#core/address/prefix.ts";
+import { type Prefix, containsIp } from "#core/address/prefix.ts";
 import type { Pool } from "#core/address/range.ts";
 import type { Lease } from "#core/ledger/lease.ts";
 import { type Change, ipOfKey } from "#core/ledger/record.ts";
-import { commonRanges } from "#core/space/pool.ts";
+import { commonRanges, isOfPool } from "#core/space/pool.ts";
 import { SECOND } from "#core/time.ts";
+import { hostAddress } from "#core/holdings/changes.ts";
+import {
+  type Holdings,
+  blockAround,
+  furtherPrefixes,
+  isBeingRemoved,
+  poolFrom,
+} from "#core/holdings/holdings.ts";
 import type { Config } from "#config/load.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import type { Health } from "#broker/telemetry/health.ts";
@@ -14,7 +22,7 @@ import type { Telemetry } from "#broker/telemetry/telemetry.ts";
 import { type ReportTrouble, whileItLasts } from "#broker/problems.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
-import { heldWithout, withAddresses } from "./held-addresses.ts";
+import { editHoldings, holdingsOf } from "#state/pool-holdings.ts";
 import { poolOf, readServedPool } from "./node-pool.ts";
 import type { Served } from "./served.ts";
 
@@ -71,22 +79,22 @@ export function createAddressKeeper(options: AddressKeeperOptions): AddressKeepe
 
   /** A draining block keeps only its leased addresses in the pool, so that their holders can renew. */
   function allocatable(wanted: PoolFile): Pool {
-    const leased = isDraining(wanted) ? [...held()] : [];
-    const blocks = wanted.blocks.map((block) => {
-      const prefix = block.draining === true ? parsePrefix(block.subnet) : undefined;
-      return prefix ? { ...block, ips: leased.filter((ip) => containsIp(prefix, ip)) } : block;
-    });
-    pool.draining = blocks.flatMap(
-      (block) => (block.draining === true && parsePrefix(block.subnet)) || [],
-    );
-    draining = new Set(blocks.flatMap((block) => (block.draining === true && block.ips) || []));
-    return poolOf({ ...wanted, blocks }, path);
+    const holdings = holdingsOf(wanted);
+    const blocks = furtherPrefixes(holdings, isBeingRemoved);
+    const leased = [...(blocks.length > 0 ? held() : [])];
+    pool.draining = blocks;
+    draining = new Set(leased.filter((ip) => blocks.some((block) => containsIp(block, ip))));
+    return poolFrom(holdings, leased);
   }
 
   /** Ends what is no longer to be given away at once; answers with what is to be served. */
   function narrow(): PoolFile {
-    const gone = heldWithout(served.recorded, file, held());
-    const wanted = { ...served.recorded, ...withAddresses(served.recorded, file, gone) };
+    const [before, now] = [poolOf(served.recorded), poolOf(file)];
+    const gone = [...held()].filter((ip) => isOfPool(before, ip) && !isOfPool(now, ip));
+    const withHeld = (holdings: Holdings, ip: Ip): Holdings =>
+      hostAddress(holdings, ip, blockAround(holdingsOf(served.recorded), ip) ?? holdings.first);
+    const { ips, blocks, away, extra } = editHoldings((one) => gone.reduce(withHeld, one))(file);
+    const wanted = { ...served.recorded, ips, blocks, away, extra };
     const { sets } = allocatable(wanted);
     pool.sets = pool.sets.map((set, index) => commonRanges(set, sets[index] ?? []));
     // A move ends the lease right after it has changed the file.
@@ -169,7 +177,7 @@ export function createAddressKeeper(options: AddressKeeperOptions): AddressKeepe
   };
 }
 
-const isDraining = ({ blocks }: PoolFile): boolean => blocks.some((one) => one.draining === true);
+const isDraining = (file: PoolFile): boolean => holdingsOf(file).further.some(isBeingRemoved);
 
 const listOf = (file: PoolFile): string =>
   JSON.stringify([file.ips ?? "all", file.blocks, file.away, provisioningOf(file)?.attachments]);

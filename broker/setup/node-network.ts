@@ -16,14 +16,13 @@ export function nodeNetworkOf(
   mtu: number,
   clusterCidrs: readonly Prefix[] = [],
 ): NodeNetwork {
-  const [{ subnet, ips }, ...blocks] = blocksOf(file, config.poolFile);
+  const [{ subnet, ips }, ...blocks] = blocksOf(file);
   return {
     bridge: config.bridge,
     gateway: file.gateway,
     subnet,
     ips: provisioningOf(file)?.movable === true ? ips : undefined,
-    // One without any address joins or leaves: nobody needs its gateway.
-    blocks: blocks.filter((block) => block.ips?.length !== 0),
+    blocks,
     away: isCloud(file.platform) ? [] : file.away,
     mtu,
     platform: file.platform,

@@ -3,13 +3,14 @@
 import { type Ip, parseIp } from "#core/address/address.ts";
 import { HOST_RESOLVERS, parseOption, parseRoute } from "#core/dhcp-values.ts";
 import { BrokerError } from "#core/errors.ts";
-import { type NodeBlock, nodePool } from "#core/space/pool.ts";
-import { containsIp, parsePrefix } from "#core/address/prefix.ts";
+import { poolFrom, servedBlocks } from "#core/holdings/holdings.ts";
+import { containsIp } from "#core/address/prefix.ts";
 import type { Pool } from "#core/address/range.ts";
 import { API_VERSION } from "#api/contract.ts";
 import { type DhcpSettings, dhcpSettings } from "#broker/dhcp/settings.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
 import { type PoolFile, readPoolFile } from "#state/pool-file.ts";
+import { holdingsOf } from "#state/pool-holdings.ts";
 import type { Config } from "#config/load.ts";
 
 /** Throws `no-pool` when the node has none yet, `provisioning-unfinished` when it is half made. */
@@ -33,36 +34,10 @@ function refuseUnfinished(file: PoolFile): PoolFile {
   );
 }
 
-export function poolOf(file: PoolFile, path?: string): Pool {
-  const [first, ...blocks] = blocksOf(file, path);
-  return nodePool({ ...first, parts: partsOf(file), blocks, away: file.away });
-}
+export const poolOf = (file: PoolFile): Pool => poolFrom(holdingsOf(file));
 
-/** A growing node uses up one interface after the other, so that the last ones can be emptied. */
-function partsOf(file: PoolFile): NodeBlock["parts"] {
-  const { growing, attachments = [] } = provisioningOf(file) ?? {};
-  if (growing !== true || attachments.length === 0) return undefined;
-  return new Map(attachments.flatMap(({ ips }, part) => ips.map((ip) => [ip, part])));
-}
-
-/** What the node serves: its subnet, then the blocks beside it. Throws `invalid-config` when the subnet is none. */
-export function blocksOf(file: PoolFile, path = "pool.json"): readonly [NodeBlock, ...NodeBlock[]] {
-  const subnet = parsePrefix(file.subnet);
-  if (subnet === undefined) {
-    throw new BrokerError("invalid-config", `subnet ${file.subnet} in ${path} is not a range`, {
-      hint: "recreate the file with cocoon-net adopt",
-    });
-  }
-  const ips = file.ips?.filter((ip) => containsIp(subnet, ip));
-  return [
-    { subnet, gateway: file.gateway, ips },
-    ...file.blocks.flatMap((block) => {
-      const own = parsePrefix(block.subnet);
-      // One without addresses is on its way to the node or from it.
-      return own === undefined || block.ips?.length === 0 ? [] : [{ ...block, subnet: own }];
-    }),
-  ];
-}
+export const blocksOf = (file: PoolFile): ReturnType<typeof servedBlocks> =>
+  servedBlocks(holdingsOf(file));
 
 /** The gateway that guests with this address have. */
 export const gatewayOf = (file: PoolFile, ip: Ip): Ip =>

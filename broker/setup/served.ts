@@ -17,9 +17,10 @@ import type { Telemetry } from "#broker/telemetry/telemetry.ts";
 import { leftOut } from "#state/left-out.ts";
 import { type PoolChange, poolChanges } from "#state/pool-changes.ts";
 import type { PoolFile } from "#state/pool-file.ts";
-import type { Addresses } from "./held-addresses.ts";
 import { readServedPool } from "./node-pool.ts";
 import { RELOADED, poolFileChanges } from "./pool-file-changes.ts";
+
+type Addresses = Pick<PoolFile, "ips" | "blocks" | "away" | "extra">;
 
 export interface Served {
   /** To be read at each use: a reload replaces both. */

@@ -106,7 +106,7 @@ export async function open(
   opened.use(takeInstanceLock(config.brokerLockPath));
   opened.use(takePidFile(config.stateDir, telemetry.log));
   const recorded = await readServedPool(config.poolFile);
-  const pool: ServedPool = { ...poolOf(recorded, config.poolFile) };
+  const pool: ServedPool = { ...poolOf(recorded) };
   await storeGuards(config, health);
   notifier.status("reading the ledger");
   const adapters = await openAdapters(config, clock, health, signal, opened);

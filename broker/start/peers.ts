@@ -3,15 +3,16 @@
 import { join } from "node:path";
 import { singlePrefix } from "#core/address/prefix.ts";
 import { isCloud } from "#core/platforms.ts";
+import { furtherPrefixes, hostedAddresses, isInService } from "#core/holdings/holdings.ts";
 import { openPeerRoutePort } from "#broker/linux/peer-routes.ts";
 import type { Netlink } from "#broker/linux/netlink/netlink.ts";
 import { type PeerRoutes, openPeerRoutes } from "#broker/peers/peer-routes.ts";
 import { movedWithoutRoutes } from "#broker/peers/unrouted-reports.ts";
-import { blocksOf } from "#broker/setup/node-pool.ts";
 import type { Served } from "#broker/setup/served.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
 import { PEERS_FILE } from "#state/member-file.ts";
+import { holdingsOf } from "#state/pool-holdings.ts";
 
 interface Parts {
   readonly served: Served;
@@ -23,16 +24,17 @@ interface Parts {
 
 export async function wirePeerRoutes(parts: Parts): Promise<PeerRoutes> {
   const { served, netlink, health, telemetry, signal } = parts;
-  const { stateDir, bridge, poolFile } = served.config;
+  const { stateDir, bridge } = served.config;
   const routes = await openPeerRoutes(
     {
       port: openPeerRoutePort(netlink, bridge),
       path: join(stateDir, PEERS_FILE),
       own() {
-        const [first, ...further] = blocksOf(served.recorded, poolFile);
+        const holdings = holdingsOf(served.recorded);
         return [
-          first.subnet,
-          ...further.flatMap(({ subnet, ips }) => ips?.map(singlePrefix) ?? subnet),
+          holdings.first.subnet,
+          ...furtherPrefixes(holdings, isInService),
+          ...hostedAddresses(holdings).map(singlePrefix),
         ];
       },
       health,
@@ -43,8 +45,7 @@ export async function wirePeerRoutes(parts: Parts): Promise<PeerRoutes> {
   served.onChange(() => routes.touch());
   if (served.config.store !== undefined && !isCloud(served.recorded.platform))
     health.warn("unrouted-addresses", () => {
-      const { away, blocks } = served.recorded;
-      const moved = [...away, ...blocks.flatMap(({ ips = [] }) => ips)];
+      const moved = [...served.recorded.away, ...hostedAddresses(holdingsOf(served.recorded))];
       return routes.isOff() ? movedWithoutRoutes(moved) : undefined;
     });
   return routes;

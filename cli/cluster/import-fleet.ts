@@ -3,8 +3,8 @@
 import type { Command } from "commander";
 import { formatPrefix, parsePrefix } from "#core/address/prefix.ts";
 import { BrokerError } from "#core/errors.ts";
+import { furtherPrefixes, isInService } from "#core/holdings/holdings.ts";
 import { readCluster } from "#cluster/cluster-settings.ts";
-import { openBlocks } from "#cluster/growth/recorded-blocks.ts";
 import {
   type FleetNode,
   type ImportedNode,
@@ -12,6 +12,7 @@ import {
   planImport,
 } from "#cluster/import-nodes.ts";
 import { readPoolFile } from "#state/pool-file.ts";
+import { holdingsOf } from "#state/pool-holdings.ts";
 import type { Context } from "#cli/context.ts";
 import { showAnswer } from "#cli/output.ts";
 import { DRY_RUN } from "#cli/plan-text.ts";
@@ -58,7 +59,12 @@ async function readNodeFile(path: string): Promise<FleetNode> {
   const pool = await readPoolFile(path);
   const subnet = parsePrefix(pool?.subnet ?? "");
   if (pool !== undefined && pool.nodeName !== "" && subnet !== undefined)
-    return { node: pool.nodeName, subnet, further: openBlocks(pool.blocks), source: path };
+    return {
+      node: pool.nodeName,
+      subnet,
+      further: furtherPrefixes(holdingsOf(pool), isInService),
+      source: path,
+    };
   const why = pool === undefined ? "does not exist" : "names no node";
   throw new BrokerError("invalid-config", `${path} ${why}`, {
     hint: "copy /var/lib/cocoon/net/pool.json of each node; nodeName in it is the node's name",

@@ -3,11 +3,14 @@
 
 import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
 import { BrokerError } from "#core/errors.ts";
+import { addBlocks, closeBlocks, forgetBlocks, openBlocks } from "#core/holdings/changes.ts";
+import { type Holdings, furtherPrefixes, isInService } from "#core/holdings/holdings.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import type { CloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import type { KnownBlock } from "#cluster/registration.ts";
 import type { PoolFile } from "#state/pool-file.ts";
+import { holdingsOf } from "#state/pool-holdings.ts";
 import {
   type NamedMember,
   freeBlocks,
@@ -15,13 +18,12 @@ import {
   markLeaving,
   restoreBlocks,
 } from "./further-blocks.ts";
-import { openBlocks, recordedBlocks, withBlocks, withoutBlocks } from "./recorded-blocks.ts";
 
 /** pool.json of the node. */
 export interface PoolRecord {
   read(): Promise<PoolFile>;
   /** Resolves when the broker gives addresses as the file says. */
-  edit(change: (blocks: PoolFile["blocks"]) => PoolFile["blocks"]): Promise<void>;
+  edit(change: (holdings: Holdings) => Holdings): Promise<void>;
 }
 
 export interface Growing {
@@ -43,12 +45,12 @@ const REFUSED = ["cloud-conflict", "cloud-limit"];
  */
 export async function join(growing: Growing, blocks: readonly Prefix[]): Promise<void> {
   const { record, hands, signal } = growing;
-  await record.edit((before) => withBlocks(before, blocks, "there"));
+  await record.edit((before) => addBlocks(before, blocks));
   const refusal = await hands
     .give(await machineWith(growing, blocks), signal)
     .then(() => undefined, refusalOf);
   const there = await onMachine(growing, blocks);
-  await record.edit((before) => withBlocks(before, there, "open"));
+  await record.edit((before) => openBlocks(before, there));
   const lacking = blocks.filter((block) => !there.includes(block));
   if (lacking.length === 0) return;
   await part(growing, await close(growing, lacking));
@@ -67,8 +69,7 @@ export async function leave(
 ): Promise<readonly Prefix[]> {
   const going = await close(growing, blocks);
   const staying = blocks.filter((block) => !going.includes(block));
-  if (staying.length > 0)
-    await growing.record.edit((before) => withBlocks(before, staying, "open"));
+  if (staying.length > 0) await growing.record.edit((before) => openBlocks(before, staying));
   await part(growing, going);
   return going;
 }
@@ -78,7 +79,7 @@ async function close(
   { record, isUnused }: Growing,
   blocks: readonly Prefix[],
 ): Promise<readonly Prefix[]> {
-  await record.edit((before) => withBlocks(before, blocks, "closed"));
+  await record.edit((before) => closeBlocks(before, blocks));
   return blocks.filter(isUnused);
 }
 
@@ -99,7 +100,7 @@ async function takeAway(growing: Growing, blocks: readonly Prefix[]): Promise<vo
   await hands.take(await machineWith(growing, blocks), signal);
   const left = await onMachine(growing, blocks);
   if (left.length > 0) throw unlike(left, "is still");
-  await record.edit((before) => withoutBlocks(before, blocks));
+  await record.edit((before) => forgetBlocks(before, blocks));
 }
 
 /**
@@ -108,12 +109,12 @@ async function takeAway(growing: Growing, blocks: readonly Prefix[]): Promise<vo
  */
 export async function resume(growing: Growing, certain: ReadonlySet<string>): Promise<void> {
   const { central, member, record, isUnused } = growing;
-  const { blocks } = await record.read();
+  const holdings = holdingsOf(await record.read());
   const stored = await furtherBlocks(central, member);
-  const open = new Set(openBlocks(blocks).map(formatPrefix));
+  const open = new Set(furtherPrefixes(holdings, isInService).map(formatPrefix));
   const isOpen = (prefix: Prefix): boolean => open.has(formatPrefix(prefix));
   const known = new Set(stored.map(({ prefix }) => formatPrefix(prefix)));
-  const unknown = recordedBlocks(blocks).filter((prefix) => !known.has(formatPrefix(prefix)));
+  const unknown = furtherPrefixes(holdings).filter((prefix) => !known.has(formatPrefix(prefix)));
   // Of one that was joining or leaving nobody has an address here: it may be another node's by now.
   const forgotten = unknown.filter((prefix) => isOpen(prefix) || !isUnused(prefix));
   await takeAway(

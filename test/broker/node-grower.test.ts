@@ -9,8 +9,10 @@ import { Health } from "#broker/telemetry/health.ts";
 import { ip } from "#core/address/address.ts";
 import { Ledger } from "#core/ledger/ledger.ts";
 import { Space } from "#core/space/space.ts";
+import { openBlocks } from "#core/holdings/changes.ts";
 import { type PoolFile, blankPool, readPoolFile, writePoolFile } from "#state/pool-file.ts";
 import { newProvisioning, withProvisioning } from "#state/provisioning-journal.ts";
+import { subnetOf } from "#state/pool-holdings.ts";
 import { quietTelemetry } from "#test/kit/services-on.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 
@@ -34,7 +36,9 @@ test("a broker that stops does not wait until a block is given away", async () =
   const stop = new AbortController();
   const paths = { poolFile, provisioningLockPath: join(folder.path, "lock") };
   const block = { subnet: "10.9.7.0/28", gateway: ip("10.9.7.1") };
-  const edited = poolRecord(paths, given, stop.signal).edit(() => [block]);
+  const edited = poolRecord(paths, given, stop.signal).edit((held) =>
+    openBlocks(held, [subnetOf(block)]),
+  );
   stop.abort(new Error("stopped"));
   await expect(edited).rejects.toThrow("stopped");
   expect(await readPoolFile(poolFile)).toMatchObject({ blocks: [block] });

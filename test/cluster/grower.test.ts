@@ -11,6 +11,7 @@ import { Space } from "#core/space/space.ts";
 import { MINUTE, SECOND } from "#core/time.ts";
 import { NODE } from "#test/provision/gke/node.ts";
 import { type GrowingNode, growingNodes } from "#test/kit/growing-node.ts";
+import { holdingsOf } from "#state/pool-holdings.ts";
 
 const test = plain.concurrent;
 const { signal } = new AbortController();
@@ -44,7 +45,7 @@ async function growerOn(
     joined: { central, member: { ...member, cluster: "", singles: [] }, ended },
     given,
     record: () => record,
-    blocks: () => node.cloud.pool?.blocks ?? [],
+    holdings: () => holdingsOf(node.cloud.pool!),
     certain: new Set(),
   });
   const fill = () => expect.unreachable("this cloud knows no interfaces");

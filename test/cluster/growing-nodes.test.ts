@@ -3,13 +3,14 @@
 import { fc } from "#test/kit/property.ts";
 import { expect, test } from "vitest";
 import { formatPrefix } from "#core/address/prefix.ts";
+import { furtherPrefixes, isInService } from "#core/holdings/holdings.ts";
 import { reserveBlocks } from "#cluster/growth/further-blocks.ts";
 import { join, leave, resume } from "#cluster/growth/growth-saga.ts";
-import { openBlocks } from "#cluster/growth/recorded-blocks.ts";
 import type { Entry } from "#cluster/store.ts";
 import { cleanAudit } from "#test/provision/gke/node.ts";
 import { type GrowingNode, type GrowingNodes, growingNodes } from "#test/kit/growing-node.ts";
 import type { CallDeath } from "#test/kit/mortal-calls.ts";
+import { holdingsOf } from "#state/pool-holdings.ts";
 
 /** Eight blocks: two are the nodes' subnets. */
 const FEW = ["172.20.100.0/26", "172.20.101.0/26"];
@@ -48,9 +49,9 @@ async function live(node: GrowingNode, { grow, shrink, pods, death }: Life): Pro
   const growing = await node.start(death);
   await resume(growing, new Set());
   if (grow > 0) await join(growing, await reserveBlocks(growing.central, growing.member, grow));
-  const open = openBlocks(node.cloud.pool?.blocks ?? []);
+  const open = furtherPrefixes(holdingsOf(node.cloud.pool!), isInService);
   const leaving = leave(growing, open.slice(0, shrink));
-  const [one] = openBlocks(node.cloud.pool?.blocks ?? []);
+  const [one] = furtherPrefixes(holdingsOf(node.cloud.pool!), isInService);
   if (pods === "come" && one !== undefined) node.used.add(formatPrefix(one));
   if (pods === "go") node.used.clear();
   await leaving;

@@ -2,9 +2,10 @@
 
 import { expect, test } from "vitest";
 import { ip } from "#core/address/address.ts";
+import { giveUpAddress } from "#core/holdings/changes.ts";
 import { inBatches } from "#broker/cluster/pool-batches.ts";
-import { poolWithout } from "#state/pool-address.ts";
 import { poolFileOf } from "#test/kit/moving-node.ts";
+import { editHoldings } from "#state/pool-holdings.ts";
 
 test("changes that wait together are one write, and a failed write fails each of them", async () => {
   let file = poolFileOf("one", 1);
@@ -15,7 +16,8 @@ test("changes that wait together are one write, and a failed write fails each of
     file = next ?? file;
   });
   const ips = [ip("10.1.1.2"), ip("10.1.1.3")];
-  const removals = () => ips.map((one) => changePool((pool) => poolWithout(pool, one)));
+  const removals = () =>
+    ips.map((one) => changePool(editHoldings((held) => giveUpAddress(held, one))));
   expect(await Promise.allSettled(removals())).toMatchObject([
     { status: "rejected" },
     { status: "rejected" },

@@ -3,11 +3,12 @@
 import { remoteMachine } from "#cli/cluster/cloud-worker.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import type { Growing } from "#cluster/growth/growth-saga.ts";
-import { openBlocks } from "#cluster/growth/recorded-blocks.ts";
 import { furtherBlocks } from "#cluster/growth/further-blocks.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
+import { furtherPrefixes, isInService } from "#core/holdings/holdings.ts";
 import { parsePoolFile, formatPoolFile, type PoolFile } from "#state/pool-file.ts";
+import { editHoldings, holdingsOf } from "#state/pool-holdings.ts";
 import { gkeScenario } from "#test/clouds/gce/scenario.ts";
 import { NODE, TestNode, goalOf, testNode } from "#test/provision/gke/node.ts";
 import { CONFIG, type TestCluster, testCluster } from "./central-store.ts";
@@ -98,7 +99,7 @@ async function growingNode(
       const { blocks } = poolOf();
       return {
         stored: texts(stored.map(({ prefix }) => prefix)),
-        open: texts(openBlocks(blocks)),
+        open: texts(furtherPrefixes(holdingsOf(poolOf()), isInService)),
         recorded: blocks.map(({ subnet: text }) => text).toSorted(),
         aliased: cloud
           .aliases(node)
@@ -142,8 +143,7 @@ function mortal(
       read: async () => poolOf(),
       edit: (change) =>
         call(async () => {
-          const pool = poolOf();
-          const next = { ...pool, blocks: change(pool.blocks) };
+          const next = editHoldings(change)(poolOf());
           cloud.pool = parsePoolFile(formatPoolFile(next), "pool.json");
         }),
     },

@@ -2,8 +2,9 @@
 
 import { expect, test } from "vitest";
 import { ip } from "#core/address/address.ts";
-import { poolWithout } from "#state/pool-address.ts";
+import { giveUpAddress } from "#core/holdings/changes.ts";
 import { formatPoolFile, parsePoolFile } from "#state/pool-file.ts";
+import { editHoldings } from "#state/pool-holdings.ts";
 
 const FIRST = { platform: "local", subnet: "10.9.0.0/24", gateway: "10.9.0.1" };
 const LISTED = { ...FIRST, ips: ["10.9.0.2", "10.9.0.3"] };
@@ -14,7 +15,8 @@ test.each([
   ["an address of an added block", GROWN, "10.9.1.2", [expect.stringContaining("move them home")]],
   ["an unlisted address", FIRST, "10.9.0.2", [expect.stringContaining("move them home")]],
 ])("%s leaves, and an older release refuses only what it would misread", (_, file, gone, guard) => {
-  const text = formatPoolFile(poolWithout(parsePoolFile(JSON.stringify(file), "pool"), ip(gone))!);
+  const giveUp = editHoldings((holdings) => giveUpAddress(holdings, ip(gone)));
+  const text = formatPoolFile(giveUp(parsePoolFile(JSON.stringify(file), "pool")));
   expect(JSON.parse(text).away).toEqual([gone, ...guard]);
   expect(parsePoolFile(text, "pool").away).toEqual([gone]);
 });

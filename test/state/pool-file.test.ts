@@ -23,7 +23,7 @@ test("an address outside the subnet is given to nobody, a name server without ad
   expect(leftOut(file)).toBe(
     "10.8.0.2 and 1 more in ips: not in 10.9.0.0/24, never allocated; dns.example in dnsServers: not an IP address, skipped",
   );
-  const pool = poolOf(file, "pool.json");
+  const pool = poolOf(file);
   expect([ip("10.9.0.2"), ip("10.8.0.2")].map((one) => isOfPool(pool, one))).toEqual([true, false]);
   expect(formatPoolFile(file)).toContain("dns.example");
 });

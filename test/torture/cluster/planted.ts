@@ -162,7 +162,7 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
     troubles: ["store put back"],
     edits: [
       edit(
-        "broker/cluster/pool-use.ts",
+        "core/holdings/use.ts",
         "space.countTaken(block.family, block.base, prefixLast(block))",
         "space.countTaken(block.family, prefixLast(block), prefixLast(block))",
       ),
@@ -174,8 +174,8 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
     edits: [
       edit(
         "cluster/growth/growth-saga.ts",
-        'withBlocks(before, blocks, "there")',
-        'withBlocks(before, blocks, "open")',
+        "addBlocks(before, blocks)",
+        "openBlocks(before, blocks)",
       ),
     ],
   },
