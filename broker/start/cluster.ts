@@ -108,9 +108,10 @@ export async function wireCluster(parts: ClusterParts, signal: AbortSignal): Pro
   };
 }
 
-const witness = ({ netlink, recorded }: ClusterParts): LinkWitness =>
+const witness = ({ netlink, recorded, telemetry }: ClusterParts): LinkWitness =>
   linkWitness(netlink, {
     nic: recorded.primaryNIC,
     unused: prefixAddress(blocksOf(recorded)[0].subnet),
     patience: 100,
+    warn: (text) => telemetry.log.warn(text),
   });

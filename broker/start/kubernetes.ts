@@ -30,7 +30,13 @@ interface Parts {
 export async function wireKubernetes(parts: Parts, signal: AbortSignal): Promise<NodeFollower> {
   const { config, services, recorded, netlink } = parts;
   const [{ subnet, gateway }] = blocksOf(recorded);
-  const link = { nic: recorded.primaryNIC, unused: ipFromNumber(4, subnet.base), patience: 300 };
+  const warn = (text: string): void => parts.telemetry.log.warn(text);
+  const link = {
+    nic: recorded.primaryNIC,
+    unused: ipFromNumber(4, subnet.base),
+    patience: 300,
+    warn,
+  };
   const follower = await followNodes(
     {
       access: podAccess(),

@@ -1,74 +1,124 @@
-// Asks one link for many addresses at once, and collects every machine that answers (RFC 826).
+// Sends ARP requests on one link (RFC 826), and reports each packet that arrives with its address, MAC and port.
 
 import { setTimeout as delay } from "node:timers/promises";
-import { type Ip, type Mac, macFromBytes, macToBytes } from "#core/address/address.ts";
+import {
+  type Ip,
+  type Mac,
+  ipv4FromUint,
+  macFromBytes,
+  macToBytes,
+} from "#core/address/address.ts";
 import type { Millis } from "#core/time.ts";
-import { socketCalls } from "#broker/linux/libc.ts";
-import { readIp } from "#broker/linux/netlink/route-codec.ts";
-import { type ArpQuestion, ETHERNET_ARP, arpRequest } from "./arp-probe.ts";
-import { bindSocket, closeSocket, linkAddress, openFrameSocket } from "./dhcp-libc.ts";
+import { int32, socketCalls, trySetOption } from "#broker/linux/libc.ts";
+import { ipBytes } from "#broker/linux/netlink/route-codec.ts";
+import type { ArpAnswer, ArpStation } from "#broker/node/port-kernel.ts";
+import { arpRepliesFilter } from "./dhcp-filter.ts";
+import { ETH_P_ALL, attachFilter, bindSocket, linkAddress, openFrameSocket } from "./dhcp-libc.ts";
 
-const ATTEMPTS = 3;
-const LOOK: Millis = 5;
-/** Frames sent, and frames read, between two pauses. */
-const [SEND_LIMIT, READ_LIMIT] = [128, 1_024];
-/** Offsets in the frame. */
-const at = { operation: 20, senderMac: 22, senderIp: 28, targetMac: 32, end: 42 } as const;
+const ETHERNET_ARP = 0x0806;
 const [REQUEST, REPLY] = [1, 2];
+const PACKET_OUTGOING = 4;
+/** Offsets in the frame. */
+const at = { source: 6, type: 12, operation: 20, mac: 22, ip: 28, target: 32, wanted: 38, end: 42 };
+/** Frames that are read between two pauses, and the room for them. */
+const [READ_LIMIT, BUFFER_BYTES] = [4_096, 4 << 20];
+/** Frames that are sent between two rests. A tap queues only 1,000. */
+const PACE = { link: { burst: 128, rest: 5 }, ports: { burst: 16, rest: 1 } } as const;
 
-export interface ArpScan extends Pick<ArpQuestion, "link" | "mac" | "sender"> {
-  readonly wanted: readonly Ip[];
-  /** Asks only this machine. Linux answers a broadcast for another host after up to 0.8 s, and a unicast at once. */
-  readonly to?: Mac;
-  /** How long each attempt waits. */
+export interface ArpFrame {
+  readonly isReply?: boolean;
+  /** The Ethernet addresses. Without them, the frame goes from the sender to all. */
+  readonly source?: Mac;
+  readonly destination?: Mac | undefined;
+  readonly sender: ArpStation;
+  readonly target: { readonly mac?: Mac; readonly ip: Ip };
+}
+
+/** `ip` and `mac` are the sender's. `port` is the link on which it arrived. */
+export interface ArpPacket extends ArpAnswer {
+  readonly isReply: boolean;
+  readonly source: Mac;
+  readonly targetMac: Mac;
+}
+
+export interface ArpScan {
+  readonly link: number;
+  /** Listens for replies on every link instead, so that each carries its port of the bridge. */
+  readonly onPorts?: boolean;
+  readonly attempts: number;
+  /** How long each attempt waits after its last request. */
   readonly patience: Millis;
+  readonly requests: (isLast: boolean) => Iterable<ArpFrame>;
+  readonly received: (packet: ArpPacket) => void;
+  /** Ends the scan early. */
+  readonly isDone?: (unsent: number) => boolean;
+  readonly signal?: AbortSignal;
 }
 
-/** The addresses for which each machine answers. Throws `system-failure` without CAP_NET_RAW. */
-export async function scanLink(scan: ArpScan): Promise<ReadonlyMap<Mac, ReadonlySet<Ip>>> {
-  const socket = openFrameSocket();
-  const wanted = new Set(scan.wanted);
-  const answers = new Map<Mac, Set<Ip>>();
-  const mark = Buffer.from(crypto.getRandomValues(new Uint8Array(6)));
-  let isReflected = false;
-  const frame = Buffer.alloc(128);
-  async function listen(): Promise<void> {
-    await delay(LOOK);
-    for (let count = 0; count < READ_LIMIT; count++) {
-      const length = socketCalls.recv(socket, frame, frame.length, 0);
-      if (length < 0) return;
-      const operation = length < at.end ? 0 : frame.readUInt16BE(at.operation);
-      isReflected ||= operation === REQUEST && frame.includes(mark, at.targetMac);
-      const ip = readIp(frame.subarray(at.senderIp, at.senderIp + 4));
-      if (operation !== REPLY || ip === undefined || !wanted.has(ip)) continue;
-      const mac = macFromBytes(frame.subarray(at.senderMac, at.senderIp));
-      answers.set(mac, (answers.get(mac) ?? new Set<Ip>()).add(ip));
-    }
-  }
-  try {
-    bindSocket(socket, linkAddress(scan.link, ETHERNET_ARP), "a packet socket");
-    for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
-      for (const [index, ip] of scan.wanted.entries()) {
-        const request = requestFor(scan, ip, mark, attempt === ATTEMPTS);
-        socketCalls.send(socket, request, request.length, 0);
-        if ((index + 1) % SEND_LIMIT === 0) await listen();
-      }
-      for (let waited = 0; waited < scan.patience; waited += LOOK) await listen();
-    }
-  } finally {
-    closeSocket(socket);
-  }
-  // On a link that returns frames to their sender, this machine answers itself.
-  if (isReflected) answers.delete(scan.mac);
-  return answers;
+/** False where the link does not take the frame. */
+export function sendArp(fd: number, link: number, arp: ArpFrame): boolean {
+  const { sender, target, source = sender.mac, destination } = arp;
+  const frame = Buffer.alloc(at.end).fill(0xff, 0, at.source);
+  if (destination !== undefined) frame.set(macToBytes(destination));
+  frame.set(macToBytes(source), at.source);
+  frame.writeUInt16BE(ETHERNET_ARP, at.type);
+  // Hardware type Ethernet, protocol IPv4, their lengths.
+  frame.set([0, 1, 8, 0, 6, 4], at.type + 2);
+  frame.writeUInt16BE(arp.isReply === true ? REPLY : REQUEST, at.operation);
+  frame.set(macToBytes(sender.mac), at.mac);
+  frame.set(ipBytes(sender.ip), at.ip);
+  if (target.mac !== undefined) frame.set(macToBytes(target.mac), at.target);
+  frame.set(ipBytes(target.ip), at.wanted);
+  const address = linkAddress(link, ETHERNET_ARP);
+  return socketCalls.sendto(fd, frame, frame.length, 0, address, address.length) >= 0;
 }
 
-function requestFor(scan: ArpScan, wanted: Ip, mark: Buffer, isLast: boolean): Buffer {
-  const frame = arpRequest({ ...scan, wanted });
-  // A request's target MAC means nothing, so it can mark the frame as ours.
-  frame.set(mark, at.targetMac);
-  if (scan.to !== undefined) frame.set(macToBytes(scan.to));
-  // A switch drops the answer of a machine with our own MAC, unless it goes to all. Only a probe may ask for that: it teaches nothing.
-  else if (isLast && scan.sender === "0.0.0.0") frame.fill(0xff, at.senderMac, at.senderIp);
-  return frame;
+/** Resolves with the number of requests that the link did not take. Throws `system-failure` without CAP_NET_RAW. */
+export async function scanArp(scan: ArpScan): Promise<number> {
+  const { link, onPorts = false, attempts, patience } = scan;
+  const { burst, rest } = PACE[onPorts ? "ports" : "link"];
+  // A scan of the ports never ends early, so it reads once after each attempt.
+  const look = onPorts ? patience : rest;
+  using opened = new DisposableStack();
+  const fd = opened.adopt(openFrameSocket(), socketCalls.close);
+  // Where the kernel refuses, the default still holds a few hundred answers.
+  trySetOption(fd, "receiveBufferForce", int32(BUFFER_BYTES));
+  if (onPorts) attachFilter(fd, arpRepliesFilter());
+  // Only a socket for all protocols sees a frame on its port, before the bridge takes it.
+  const address = onPorts ? linkAddress(0, ETH_P_ALL) : linkAddress(link, ETHERNET_ARP);
+  bindSocket(fd, address, "the socket for ARP");
+  let unsent = 0;
+  for (let attempt = 1; attempt <= attempts; attempt++) {
+    let count = 0;
+    for (const request of scan.requests(attempt === attempts)) {
+      if (!sendArp(fd, link, request)) unsent++;
+      if (++count % burst === 0) await receive(fd, rest, scan);
+    }
+    for (let waited = 0; waited < patience; waited += look) {
+      await receive(fd, look, scan);
+      if (scan.isDone?.(unsent) === true) return unsent;
+    }
+  }
+  return unsent;
+}
+
+async function receive(fd: number, after: Millis, { received, signal }: ArpScan): Promise<void> {
+  await delay(after);
+  signal?.throwIfAborted();
+  const [frame, from] = [Buffer.alloc(at.end), linkAddress(0, 0)];
+  const macAt = (offset: number): Mac => macFromBytes(frame.subarray(offset));
+  for (let count = 0; count < READ_LIMIT; count++) {
+    const length = socketCalls.recvfrom(fd, frame, at.end, 0, from, int32(from.length));
+    if (length < 0) return;
+    // struct sockaddr_ll has the interface at byte 4 and the direction at byte 10.
+    if (length < at.end || from[10] === PACKET_OUTGOING) continue;
+    received({
+      isReply: frame.readUInt16BE(at.operation) === REPLY,
+      port: from.readInt32LE(4),
+      source: macAt(at.source),
+      mac: macAt(at.mac),
+      ip: ipv4FromUint(frame.readUInt32BE(at.ip)),
+      targetMac: macAt(at.target),
+    });
+  }
 }
