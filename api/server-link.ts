@@ -5,7 +5,8 @@ import { type IncomingMessage, type RequestOptions, request as requestBySocket }
 import { request as requestByTls } from "node:https";
 import { setTimeout as pause } from "node:timers/promises";
 import { BrokerError, type ErrorCode } from "#core/errors.ts";
-import { linesOf, parseJson, readText } from "./answer-text.ts";
+import { parseJson } from "#core/parse-json.ts";
+import { linesOf, readText } from "./answer-text.ts";
 import { unanswered } from "./server-silence.ts";
 import { pinnedTo } from "./pinned-certificate.ts";
 import { refusalOf } from "./server-refusal.ts";

@@ -2,7 +2,7 @@
 
 import * as z from "zod/mini";
 import { BrokerError, type ErrorCode } from "#core/errors.ts";
-import { parseJson } from "./answer-text.ts";
+import { parseJson } from "#core/parse-json.ts";
 
 /** Kubernetes' Status, as far as people need it. */
 const refusal = z.object({

@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { parseIp } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
+import { parseJson } from "#core/parse-json.ts";
 import { readBounded } from "#state/read-bounded.ts";
 import { replaceFile } from "#state/replace-file.ts";
 import { type GuestChecks, guestNetwork } from "./conflist.ts";
@@ -127,10 +128,4 @@ async function readBridgePlugin(path: string): Promise<Record<string, unknown> |
   return listed.find((plugin) => plugin?.["type"] === "bridge") ?? undefined;
 }
 
-function fieldsOf(text: string): Record<string, unknown> {
-  try {
-    return { ...(JSON.parse(text) as object) };
-  } catch {
-    return {};
-  }
-}
+const fieldsOf = (text: string): Record<string, unknown> => ({ ...(parseJson(text) as object) });

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
+import { parseJson } from "#core/parse-json.ts";
 import { isJsonObject } from "#core/written-values.ts";
 import { decodeText } from "#state/decode-text.ts";
 import { readBytes } from "#state/read-bounded.ts";
@@ -29,7 +30,7 @@ export async function readConflist(
   { fileName }: Pick<Conflist, "fileName">,
 ): Promise<unknown> {
   const bytes = await readSaved(join(folder, fileName));
-  return bytes === undefined ? undefined : parse(decodeText(bytes));
+  return bytes === undefined ? undefined : parseJson(decodeText(bytes));
 }
 
 /**
@@ -57,7 +58,7 @@ class EditedMeanwhile extends Error {}
 async function replaceUnlessEdited(path: string, conflist: MergedConflist): Promise<void> {
   const version = versionOf(path);
   const before = await readSaved(path);
-  const existing = before === undefined ? undefined : parse(decodeText(before));
+  const existing = before === undefined ? undefined : parseJson(decodeText(before));
   const isOurs = describes(existing, conflist.network);
   // An operator's additions cannot be kept from a file with a syntax error or another network's name.
   if (before?.length && !isOurs) await replaceFile(`${path}.invalid`, [before], FILE_MODE);
@@ -78,7 +79,7 @@ function versionOf(path: string): string | undefined {
 /** Reads once more if the file is not JSON, because it may be half saved. */
 async function readSaved(path: string): Promise<Buffer | undefined> {
   const bytes = await read(path);
-  if (bytes === undefined || parse(decodeText(bytes)) !== undefined) return bytes;
+  if (bytes === undefined || parseJson(decodeText(bytes)) !== undefined) return bytes;
   await delay(SAVE_MILLISECONDS);
   return (await read(path)) ?? bytes;
 }
@@ -88,7 +89,7 @@ export async function conflistDiffers(folder: string, conflist: Conflist): Promi
   const content = await read(join(folder, conflist.fileName));
   if (content === undefined) return true;
   // Runtimes read only UTF-8 without a byte order mark, so any other encoding differs.
-  const found = parse(content.toString());
+  const found = parseJson(content.toString());
   return found === undefined || !isDeepStrictEqual(found, JSON.parse(conflist.text));
 }
 
@@ -106,7 +107,7 @@ export async function removeConflist(
     });
   const content = await read(path);
   if (content === undefined) return "missing";
-  const found = parse(decodeText(content));
+  const found = parseJson(decodeText(content));
   if (typeof found === "object" && found !== null && "name" in found && found.name !== network)
     return "foreign";
   try {
@@ -124,15 +125,6 @@ async function read(path: string): Promise<Buffer | undefined> {
     return await readBytes(path, MAX_CONFLIST_BYTES);
   } catch (thrown) {
     throw failure("read", path, thrown);
-  }
-}
-
-/** `undefined` for text that is not JSON: a conflist of ours that was damaged. */
-function parse(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
   }
 }
 

@@ -1,4 +1,4 @@
-// What every answer from outside goes through: a limit to its size, JSON or nothing, and words that a terminal can show.
+// What every answer from outside goes through: a limit to its size, words that a terminal can show.
 
 const MAX_SAID = 400;
 /** A longer Retry-After is not believed. */
@@ -17,15 +17,6 @@ export async function readBounded(
     chunks.push(chunk);
   }
   return Buffer.concat(chunks).toString("utf8");
-}
-
-/** `undefined` for what is no JSON: a parser's message would quote the text, which may be a secret. */
-export function jsonOf(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 export const printable = (text: string): string => text.replaceAll(/\p{Cc}/gu, "?");

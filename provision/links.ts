@@ -4,7 +4,7 @@ import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import * as z from "zod/mini";
 import { parseMac } from "#core/address/address.ts";
-import { jsonOf } from "./answer.ts";
+import { parseJson } from "#core/parse-json.ts";
 import { failure } from "./errors.ts";
 
 export interface Link {
@@ -40,7 +40,7 @@ const printed = z.array(
 /** In the order of the kernel. Throws `system-failure` when `ip` cannot be run. */
 export async function readLinks(signal?: AbortSignal): Promise<readonly Link[]> {
   const text = await runIp(["-json", "-details", "address", "show"], signal);
-  const parsed = printed.safeParse(jsonOf(text));
+  const parsed = printed.safeParse(parseJson(text));
   if (!parsed.success) throw failed("-json address show", "its output cannot be read");
   return parsed.data.flatMap(({ ifname: name, address, flags, linkinfo, addr_info }) => {
     const mac = parseMac(address);

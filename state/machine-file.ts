@@ -3,10 +3,9 @@
 import { basename, dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { readBounded } from "./read-bounded.ts";
-import { replaceFile } from "./replace-file.ts";
 import * as z from "zod/mini";
+import { readJsonFile, writeJsonFile } from "./json-file.ts";
 
-const MODE = 0o600;
 const MAX_BYTES = 4_096;
 const DMI_UUID = "/sys/class/dmi/id/product_uuid";
 
@@ -39,18 +38,13 @@ export async function readMachine(
   memberFile: string,
   instance: string,
 ): Promise<MachineFile | undefined> {
-  const text = await readBounded(machineFileBeside(memberFile), MAX_BYTES);
-  try {
-    const file = z.parse(schema, JSON.parse(text ?? ""));
-    return file.instance === instance ? file : undefined;
-  } catch {
-    return undefined;
-  }
+  const file = await readJsonFile(machineFileBeside(memberFile), schema, MAX_BYTES);
+  return file?.instance === instance ? file : undefined;
 }
 
 export async function keepMachine(memberFile: string, file: MachineFile): Promise<void> {
   if (isDeepStrictEqual(await readMachine(memberFile, file.instance), file)) return;
-  await replaceFile(machineFileBeside(memberFile), `${JSON.stringify(file)}\n`, MODE);
+  await writeJsonFile(machineFileBeside(memberFile), file);
 }
 
 /** Why the machine with this DMI UUID is not the one that wrote the file; undefined where nothing shows that. */

@@ -3,8 +3,7 @@
 import { randomUUID } from "node:crypto";
 import * as z from "zod/mini";
 import type { Identity } from "#core/cluster/membership.ts";
-import { readBounded } from "#state/read-bounded.ts";
-import { replaceFile } from "#state/replace-file.ts";
+import { readJsonFile, writeJsonFile } from "./json-file.ts";
 import { cloneProof, readMachine, readMachineUuid } from "./machine-file.ts";
 
 /** Its name in the state folder. */
@@ -12,7 +11,6 @@ export const MEMBER_FILE = "member.json";
 /** The other nodes and their blocks, for the routes to them. */
 export const PEERS_FILE = "peers.json";
 
-const MODE = 0o600;
 const MAX_BYTES = 4_096;
 
 /** That the node gives nothing new away once it was cut off for so long: somebody may count on it. */
@@ -110,15 +108,8 @@ export async function keepPromises(path: string, kept: Promises): Promise<void> 
   if (before !== undefined) await write(path, { ...before, ...kept });
 }
 
-const write = (path: string, file: MemberFile): Promise<void> =>
-  replaceFile(path, `${JSON.stringify(file)}\n`, MODE);
+const write: (path: string, file: MemberFile) => Promise<void> = writeJsonFile;
 
-export async function readMember(path: string): Promise<MemberFile | undefined> {
-  const text = await readBounded(path, MAX_BYTES);
-  try {
-    return text === undefined ? undefined : z.safeParse(schema, JSON.parse(text)).data;
-  } catch {
-    // It was cut short or written by hand: the node counts as a new machine, and what it had stays until it is forgotten.
-    return undefined;
-  }
-}
+/** With a damaged file the node counts as a new machine, and what it had stays until it is forgotten. */
+export const readMember = (path: string): Promise<MemberFile | undefined> =>
+  readJsonFile(path, schema, MAX_BYTES);

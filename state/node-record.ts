@@ -2,8 +2,7 @@
 
 import { join } from "node:path";
 import * as z from "zod/mini";
-import { readBounded } from "./read-bounded.ts";
-import { replaceFile } from "./replace-file.ts";
+import { readJsonFile, writeJsonFile } from "./json-file.ts";
 
 export const NODE_RECORD_FILE = "kubernetes.json";
 const MAX_BYTES = 4_096;
@@ -17,14 +16,8 @@ const schema = z.object({
 export type NodeRecord = z.infer<typeof schema>;
 
 /** A damaged file confirms nothing, so the broker asks the API server and writes it again. */
-export async function readNodeRecord(stateDir: string): Promise<NodeRecord | undefined> {
-  try {
-    const text = await readBounded(join(stateDir, NODE_RECORD_FILE), MAX_BYTES);
-    return z.parse(schema, JSON.parse(text ?? ""));
-  } catch {
-    return undefined;
-  }
-}
+export const readNodeRecord = (stateDir: string): Promise<NodeRecord | undefined> =>
+  readJsonFile(join(stateDir, NODE_RECORD_FILE), schema, MAX_BYTES).catch(() => undefined);
 
 export const writeNodeRecord = (stateDir: string, record: NodeRecord): Promise<void> =>
-  replaceFile(join(stateDir, NODE_RECORD_FILE), `${JSON.stringify(record)}\n`, 0o600);
+  writeJsonFile(join(stateDir, NODE_RECORD_FILE), record);

@@ -2,6 +2,7 @@
 
 import type { ContainerOwner, Lease } from "#core/ledger/lease.ts";
 import * as z from "zod/mini";
+import { parseJson } from "#core/parse-json.ts";
 
 export interface Delivery {
   readonly owner: ContainerOwner;
@@ -29,13 +30,4 @@ export function parseToken(token: unknown): Delivery | undefined {
   if (!parsed.success) return undefined;
   const [network, containerId, ifname, sequences] = parsed.data;
   return { owner: { kind: "container", network, containerId, ifname }, sequences };
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    // No JSON is as good as JSON of another shape: the schema refuses both.
-    return undefined;
-  }
 }

@@ -3,7 +3,8 @@
 import { existsSync } from "node:fs";
 import { type IncomingMessage, get } from "node:http";
 import * as z from "zod/mini";
-import { parseJson, readText } from "#api/answer-text.ts";
+import { parseJson } from "#core/parse-json.ts";
+import { readText } from "#api/answer-text.ts";
 import { SECOND } from "#core/time.ts";
 
 const ANSWER_LIMIT = 3 * SECOND;

@@ -2,7 +2,6 @@
 
 import { setImmediate } from "node:timers/promises";
 import * as z from "zod/mini";
-import { parseJson } from "#api/answer-text.ts";
 import { recordedEvent } from "#api/contract.ts";
 import {
   type HistoryAnswer,
@@ -13,6 +12,7 @@ import {
   isAbout,
 } from "#api/history.ts";
 import { meaningsOf } from "#core/address/address.ts";
+import { parseJson } from "#core/parse-json.ts";
 import { type Millis, MINUTE } from "#core/time.ts";
 import type { UseSample } from "./forecast.ts";
 import { type Stream, listSegments, readLines } from "./segments.ts";

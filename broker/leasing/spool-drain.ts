@@ -1,6 +1,7 @@
 // Task: makes spooled releases durable and removes their files; once at start before anything is served, then as they come.
 
 import { toBrokerError } from "#core/errors.ts";
+import { parseJson } from "#core/parse-json.ts";
 import { type Effects } from "./effect-handlers.ts";
 import type { Task } from "#broker/task.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
@@ -150,7 +151,7 @@ async function releaseFile(
   name: string,
   text: string,
 ): Promise<boolean> {
-  const body = parse(text);
+  const body = parseJson(text);
   if (body === undefined || !(await release(body))) {
     await spool.setAside(name);
     throw new SetAside("not a release");
@@ -163,13 +164,5 @@ async function releaseFile(
 class SetAside extends Error {
   constructor(why: string) {
     super(`${why}; moved to .rejected`);
-  }
-}
-
-function parse(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
   }
 }

@@ -4,6 +4,8 @@ import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeSync } from "n
 import { dirname } from "node:path";
 import { parseMac } from "#core/address/address.ts";
 import { BrokerError, asError, inWords } from "#core/errors.ts";
+import { parseJson } from "#core/parse-json.ts";
+import { isJsonObject } from "#core/written-values.ts";
 import {
   NODE_TABLES,
   type NodeMemory,
@@ -64,20 +66,19 @@ function read(path: string): NodeMemory | undefined {
 }
 
 function parse(content: string): NodeMemory | undefined {
-  let value: unknown;
-  try {
-    value = JSON.parse(content);
-  } catch {
-    return undefined;
-  }
-  if (!isRecord(value) || typeof value["bootId"] !== "string" || !isRecord(value["sysctls"]))
+  const value = parseJson(content);
+  if (
+    !isJsonObject(value) ||
+    typeof value["bootId"] !== "string" ||
+    !isJsonObject(value["sysctls"])
+  )
     return undefined;
   const { bootId, takenOver, newTables } = value;
   const sysctls: Record<string, string> = {};
   for (const [key, old] of Object.entries(value["sysctls"])) {
     if (isSettingName(key) && typeof old === "string") sysctls[key] = old;
   }
-  const bridge = isRecord(takenOver) ? readTakenOver(takenOver) : undefined;
+  const bridge = isJsonObject(takenOver) ? readTakenOver(takenOver) : undefined;
   const tables = Array.isArray(newTables) ? newTables : [];
   const known = NODE_TABLES.filter((table) => tables.includes(table));
   return {
@@ -97,9 +98,6 @@ function readTakenOver({ index, mtu, mac }: Record<string, unknown>): TakenOver 
 /** Nothing outside /proc/sys/net is ever written, whatever the file says. */
 const isSettingName = (key: string): boolean =>
   /^net\/[\w./:@-]+$/.test(key) && !key.includes("..");
-
-const isRecord = (value: unknown): value is Record<string, unknown> =>
-  typeof value === "object" && value !== null && !Array.isArray(value);
 
 function replace(path: string, content: string): void {
   const temporary = `${path}.new`;

@@ -1,8 +1,8 @@
 // Google's metadata server: who this machine is, and the tokens and scopes of its service account.
 
 import * as z from "zod/mini";
+import { parseJson } from "#core/parse-json.ts";
 import type { NodeIdentity } from "#state/provisioning-journal.ts";
-import { jsonOf } from "#provision/answer.ts";
 import { failure } from "#provision/errors.ts";
 import { MetadataServer } from "#provision/metadata-server.ts";
 import type { Timing } from "#provision/retry.ts";
@@ -90,7 +90,7 @@ export class Metadata {
         "this machine has no service account",
         "give the node a service account with the role of packaging/gke-role.yaml, or set GOOGLE_APPLICATION_CREDENTIALS",
       );
-    const { data } = tokenSchema.safeParse(jsonOf(text));
+    const { data } = tokenSchema.safeParse(parseJson(text));
     if (data === undefined) throw this.#server.unavailable("returned an invalid token");
     return { value: data.access_token, expires: this.#timing.now() + data.expires_in * 1_000 };
   }

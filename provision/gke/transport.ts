@@ -1,7 +1,8 @@
 // One HTTP call to Compute Engine at a time: authorised, bounded in time and size, repeated while that helps, counted.
 
 import * as z from "zod/mini";
-import { inOneLine, jsonOf, readBounded, retryAfterOf } from "#provision/answer.ts";
+import { parseJson } from "#core/parse-json.ts";
+import { inOneLine, readBounded, retryAfterOf } from "#provision/answer.ts";
 import { reasonOf } from "#provision/errors.ts";
 import { type CallFault, isFault } from "#provision/fault.ts";
 import { repeatCall } from "#provision/repeat-call.ts";
@@ -112,7 +113,7 @@ export class Transport {
         redirect: "error",
         signal,
       });
-      const json = jsonOf(await readBounded(data, MAX_BODY_BYTES));
+      const json = parseJson(await readBounded(data, MAX_BODY_BYTES));
       if (status >= 300) throw this.#refusal(name, status, json, headers.get("retry-after"));
       if (json === undefined) throw noAnswer(name, "the answer is not JSON");
       return json;

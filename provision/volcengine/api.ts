@@ -1,7 +1,8 @@
 // Calls Volcengine's API: paced, each with its deadline, repeated within bounds, answers parsed, errors classed.
 
 import * as z from "zod/mini";
-import { inOneLine, jsonOf } from "#provision/answer.ts";
+import { parseJson } from "#core/parse-json.ts";
+import { inOneLine } from "#provision/answer.ts";
 import { repeatCall } from "#provision/repeat-call.ts";
 import type { RetryLimits, Timing } from "#provision/retry.ts";
 import { TokenBucket } from "#provision/token-bucket.ts";
@@ -122,7 +123,7 @@ const noAnswer = (about: About, message: string) =>
 
 function resultOf<Result>(action: Action<Result>, answer: Answer, about: About): Result {
   const { status, retryAfter: after } = answer;
-  const { data } = envelope.safeParse(jsonOf(answer.text));
+  const { data } = envelope.safeParse(parseJson(answer.text));
   if (data === undefined)
     throw volcengineFault({
       ...about,

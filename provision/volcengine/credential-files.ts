@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 import * as z from "zod/mini";
-import { jsonOf } from "#provision/answer.ts";
+import { parseJson } from "#core/parse-json.ts";
 import type { Environment } from "#provision/credentials.ts";
 import { failure, reasonOf } from "#provision/errors.ts";
 import { readBounded } from "#state/read-bounded.ts";
@@ -71,7 +71,7 @@ export async function readCredentialFiles(
 
 /** The Go version's flat keys, or a profile of `ve configure`. */
 function parseConfig(content: string, path: string, wanted: string): FileCredentials | undefined {
-  const { current, profiles, ...flat } = checked(configFile, jsonOf(content), path);
+  const { current, profiles, ...flat } = checked(configFile, parseJson(content), path);
   const flatKeys = keysIn(flat, ["access_key_id", "secret_access_key", "session_token"], path);
   const name = wanted || (flatKeys === undefined ? current : "");
   if (!profiles || !Object.hasOwn(profiles, name)) {
@@ -116,7 +116,7 @@ function parseIni(content: string, path: string, wanted: string): Credentials | 
 const parseOlderSdk: Parser = (content, path, wanted) =>
   isDefault(wanted)
     ? keysIn(
-        checked(olderSdkFile, jsonOf(content), path),
+        checked(olderSdkFile, parseJson(content), path),
         ["VOLC_ACCESSKEY", "VOLC_SECRETKEY"],
         path,
       )

@@ -2,8 +2,8 @@
 
 import * as z from "zod/mini";
 import { type Ip, parseIp } from "#core/address/address.ts";
+import { parseJson } from "#core/parse-json.ts";
 import type { NodeIdentity } from "#state/provisioning-journal.ts";
-import { jsonOf } from "#provision/answer.ts";
 import { failure } from "#provision/errors.ts";
 import { MetadataServer } from "#provision/metadata-server.ts";
 import { plainRequest } from "#provision/plain-http.ts";
@@ -121,11 +121,11 @@ async function roleOf(
 ): Promise<Credentials | undefined> {
   const listed = wanted || (await server.read([`${ROLES}?type=user&format=json`], signal)) || "";
   // A JSON list, or one name per line.
-  const { data = listed.split(/\s+/) } = z.array(z.string()).safeParse(jsonOf(listed));
+  const { data = listed.split(/\s+/) } = z.array(z.string()).safeParse(parseJson(listed));
   const name = data.find((one) => /^[\w.@-]{1,128}$/.test(one));
   if (name === undefined) return undefined;
   const answer = await server.read([`${ROLES}/${encodeURIComponent(name)}`], signal);
-  const found = keys.safeParse(jsonOf(answer ?? "")).data;
+  const found = keys.safeParse(parseJson(answer ?? "")).data;
   if (found === undefined)
     throw failure(
       "cloud-denied",
