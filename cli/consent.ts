@@ -1,6 +1,7 @@
 // Consent to what cannot be taken back: a person is asked, a script gives it by a flag.
 
 import { BrokerError } from "#core/errors.ts";
+import { firstFew } from "#core/first-few.ts";
 import type { Context } from "./context.ts";
 
 /** The flag of init and adopt, and what they ask where a person can answer. */
@@ -9,10 +10,7 @@ export const LOSING = "Pods and VMs on this node may lose their network. Continu
 
 /** Holders of addresses that are named. */
 export const SHOWN = 16;
-export const shown = (holders: readonly string[]): readonly string[] =>
-  holders.length <= SHOWN
-    ? holders
-    : [...holders.slice(0, SHOWN), `and ${holders.length - SHOWN} more`];
+export const shown = (holders: readonly string[]): readonly string[] => firstFew(holders, SHOWN);
 
 export interface Consent {
   /** `--yes` was given. */

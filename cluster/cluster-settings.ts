@@ -11,6 +11,7 @@ import { rangesFault, strandedBy } from "#core/cluster/cluster-ranges.ts";
 import type { Block } from "#core/cluster/membership.ts";
 import { type ReclaimRules, USUAL_RULES } from "#core/cluster/reclaim-rules.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
+import { listFirst } from "#core/first-few.ts";
 import { isCloud } from "#core/platforms.ts";
 import type { Keys } from "./keys.ts";
 import type { CentralStore } from "./central-store.ts";
@@ -148,11 +149,8 @@ function refuseUnrouting(
 }
 
 function inWords(blocks: readonly Block[]): string {
-  const named = blocks
-    .slice(0, MAX_NAMED)
-    .map(({ prefix, node }) => `${formatPrefix(prefix)} of ${node}`);
-  const more = blocks.length > MAX_NAMED ? ` and ${blocks.length - MAX_NAMED} more` : "";
-  return named.join(", ") + more;
+  const named = blocks.map(({ prefix, node }) => `${formatPrefix(prefix)} of ${node}`);
+  return listFirst(named, MAX_NAMED);
 }
 
 /** Throws like {@link refuseStranding} and {@link keepPoolsOffBlocks}, and `stale-call` when another client changed the settings first. */

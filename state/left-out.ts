@@ -4,6 +4,7 @@ import { closestMatch } from "leven";
 import { parseIp } from "#core/address/address.ts";
 import { containsIp, parsePrefix } from "#core/address/prefix.ts";
 import { HOST_RESOLVERS } from "#core/dhcp-values.ts";
+import { listFirst } from "#core/first-few.ts";
 import { type PoolFile, knownKeys } from "./pool-file.ts";
 
 /** In words; empty when everything is used. */
@@ -43,5 +44,4 @@ function misspelling(key: string): readonly string[] {
     : [`unknown key ${JSON.stringify(key)} is ignored (did you mean ${meant}?)`];
 }
 
-const told = ([first, ...more]: readonly string[]): string =>
-  more.length === 0 ? `${first}` : `${first} and ${more.length} more`;
+const told = (names: readonly string[]): string => listFirst(names, 1);

@@ -1,5 +1,7 @@
 // Lets open pages share a result for a short time. It holds no memory and no timer once they close.
 
+import { BoundedMap } from "#core/bounded-map.ts";
+
 const MAX_RESULTS = 32;
 
 export type SharedResults<Result> = (
@@ -11,13 +13,11 @@ export function sharedResults<Result>(
   lifetimeMs: number,
   limit = MAX_RESULTS,
 ): SharedResults<Result> {
-  const results = new Map<string, Promise<Result>>();
+  const results = new BoundedMap<string, Promise<Result>>(limit);
   return (key, compute) => {
     const known = results.get(key);
     if (known !== undefined) return known;
     const result = compute();
-    const [oldest = ""] = results.keys();
-    if (results.size >= limit) results.delete(oldest);
     results.set(key, result);
     void result.then(
       () => expire(results, key, lifetimeMs),

@@ -1,6 +1,7 @@
 // Notes the VMs whose port has just gone, and lists them in the store, so that the node of a migrated VM finds its address.
 
 import type { Ip, Mac } from "#core/address/address.ts";
+import { BoundedMap } from "#core/bounded-map.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
 import { MAX_DEPARTURES, readDepartures, writeDepartures } from "#cluster/moves/departures.ts";
 import type { StoreLink } from "./store-link.ts";
@@ -37,7 +38,7 @@ export function listDepartures(options: DepartureOptions): DepartureList {
     const ip = addressOf(mac);
     if (ip !== undefined) running.set(mac, ip);
   }
-  const left = new Map<Mac, { readonly ip: Ip; until: Millis }>();
+  const left = new BoundedMap<Mac, { readonly ip: Ip; until: Millis }>(MAX_DEPARTURES);
   /** The entries of the last list for the store; undefined before the first. */
   let listed: readonly { until: Millis }[] | undefined;
 
@@ -77,8 +78,6 @@ export function listDepartures(options: DepartureOptions): DepartureList {
       // A VM that released its address first has none to take along.
       if (addressOf(mac) !== before) return;
       left.set(mac, { ip: before, until: now() + UNHEARD });
-      const [oldest] = left.keys();
-      if (left.size > MAX_DEPARTURES && oldest !== undefined) left.delete(oldest);
       publisher.touch();
     },
   };

@@ -3,11 +3,11 @@
 import type { Ip } from "#core/address/address.ts";
 import type { Claim } from "#core/decide/keep-address.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
+import { oneAtATime } from "#core/one-at-a-time.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import { moveAddress } from "#cluster/moves/make-move.ts";
 import type { CloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import type { Joined } from "./joined.ts";
-import { oneAtATime } from "./one-at-a-time.ts";
 
 /** Between two looks at what the other node has done. */
 const PERIOD: Millis = SECOND / 10;

@@ -1,6 +1,7 @@
 // What a node runs on one connection to the store. The loops wake on changes, and a slow copy or cloud never delays the control loop.
 
 import { type BrokerError, toBrokerError } from "#core/errors.ts";
+import { oneAtATime } from "#core/one-at-a-time.ts";
 import { HOUR, MINUTE, type Millis, SECOND } from "#core/time.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import { type Task, pause } from "#broker/task.ts";
@@ -10,7 +11,6 @@ import type { Member } from "#cluster/registration.ts";
 import type { StoreUsage } from "#cluster/store-usage.ts";
 import { MemberReconciler, type ReconcilerOptions } from "./member-reconciler.ts";
 import type { Moves } from "./moves.ts";
-import { oneAtATime } from "./one-at-a-time.ts";
 import { sweepPage } from "./stale-records.ts";
 import type { Connected, StoreLink } from "./store-link.ts";
 

@@ -3,6 +3,7 @@
 import type { Ip, Mac } from "#core/address/address.ts";
 import { isOfPool } from "#core/space/pool.ts";
 import { containsIp } from "#core/address/prefix.ts";
+import { BoundedMap } from "#core/bounded-map.ts";
 import type { BusinessEvent, PortDropReason } from "#core/events.ts";
 import { MINUTE, type Millis } from "#core/time.ts";
 import type { Bridge } from "#broker/bridge/bridge.ts";
@@ -48,7 +49,7 @@ export class PortProblems {
   readonly #options: PortProblemsOptions;
   readonly #events = new TokenBuckets(EVENTS);
   readonly #dailyEvents = new TokenBuckets({ ...EVENTS, perSecond: 1 / 86_400 });
-  readonly #drops = new Map<string, Listed>();
+  readonly #drops = new BoundedMap<string, Listed>(LISTED_LIMIT);
   readonly #detached = new Map<number, ProblemReport>();
 
   constructor(options: PortProblemsOptions) {
@@ -244,15 +245,12 @@ export class PortProblems {
 
   #list(cause: string, drop: Omit<Listed, "at" | "cause" | "epoch">): void {
     const key = `${cause} ${drop.port}`;
-    this.#drops.delete(key);
     this.#drops.set(key, {
       ...drop,
       cause,
       epoch: this.#options.bridge.table.facts(drop.port)?.epoch,
       at: this.#options.now(),
     });
-    const [oldest] = this.#drops.keys();
-    if (oldest !== undefined && this.#drops.size > LISTED_LIMIT) this.#drops.delete(oldest);
   }
 
   #emit(cause: string, event: BusinessEvent & { readonly port: string }): void {

@@ -9,6 +9,7 @@ import type { BusinessEvent } from "#core/events.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import type { Lease } from "#core/ledger/lease.ts";
 import type { Change } from "#core/ledger/record.ts";
+import { oneAtATime } from "#core/one-at-a-time.ts";
 import { DAY, HOUR, MINUTE, type Millis, SECOND } from "#core/time.ts";
 import type { Config } from "#config/load.ts";
 import { type PortOf, type StateOf, nameOf, poolView } from "#broker/api/views.ts";
@@ -72,7 +73,7 @@ export function openHistory(options: HistoryOptions): History {
   let samples: UseSample[] | undefined;
   let loss = { at: -Infinity, reason: "" };
   let queries = 0;
-  let reading: Promise<unknown> = Promise.resolve();
+  const inTurn = oneAtATime();
 
   function lost(reason: string): void {
     if (clock.now() - loss.at > LOSS_SHOWN)
@@ -188,9 +189,7 @@ export function openHistory(options: HistoryOptions): History {
         );
       queries++;
       // One at a time: commits use the same thread pool.
-      const result = reading.then(() => answer(query)).finally(() => queries--);
-      reading = Promise.allSettled([result]).then(() => undefined);
-      return result;
+      return inTurn(() => answer(query)).finally(() => queries--);
     },
     use: () => [...(samples ?? []), sample()],
     forecast: () => forecast(samples ?? [], sample()),

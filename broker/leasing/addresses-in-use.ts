@@ -4,6 +4,7 @@ import type { Logger } from "pino";
 import type { Ip } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
 import { decideRecover } from "#core/decide/adopt-found.ts";
+import { listFirst } from "#core/first-few.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import type { Evidence } from "#core/ports.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
@@ -60,6 +61,5 @@ function unknownHolders(ledger: Ledger): string | undefined {
   for (const { ip, state, owner } of ledger.leases())
     if (state === "leased" && owner.kind === "found") held.push(ip);
   if (held.length === 0) return undefined;
-  const more = held.length > SHOWN ? ` and ${held.length - SHOWN} more` : "";
-  return `in use without a record, so not allocated: ${held.slice(0, SHOWN).join(", ")}${more}`;
+  return `in use without a record, so not allocated: ${listFirst(held, SHOWN)}`;
 }

@@ -3,6 +3,7 @@
 import type { Ip } from "#core/address/address.ts";
 import { formatPrefix } from "#core/address/prefix.ts";
 import type { Unrouted, UnroutedReason } from "#core/cluster/peer-routes.ts";
+import { listFirst } from "#core/first-few.ts";
 import type { ProblemReport } from "#broker/telemetry/health.ts";
 
 const MAX_NAMED = 4;
@@ -46,9 +47,8 @@ const WORDINGS: Readonly<Record<UnroutedReason, Wording>> = {
 /** For the addresses that have moved to or from this node, while routes are off. */
 export function movedWithoutRoutes(ips: readonly Ip[]): ProblemReport | undefined {
   if (ips.length === 0) return undefined;
-  const more = ips.length > MAX_NAMED ? ` and ${ips.length - MAX_NAMED} more` : "";
   return {
-    what: `moved addresses have no route: ${ips.slice(0, MAX_NAMED).join(", ")}${more}`,
+    what: `moved addresses have no route: ${listFirst(ips, MAX_NAMED)}`,
     why: "they live on another node than their subnet, and routes between nodes are off",
     next: "cocoon-net cluster edit --routes on",
     severity: "problem",

@@ -2,6 +2,7 @@
 
 import type { Pool } from "#core/address/range.ts";
 import { decideStrangers } from "#core/decide/strangers.ts";
+import { listFirst } from "#core/first-few.ts";
 import type { RouteTable } from "#core/ports.ts";
 import type { Leasing } from "#broker/leasing/writer.ts";
 
@@ -29,11 +30,10 @@ export async function keepStrangersBack(options: StrangersOptions): Promise<void
     decideStrangers(ledger, pool, strangers, moment),
   );
   if (standing.length === 0) return health.clear("strangers");
-  const named = standing.slice(0, SHOWN).map(({ ip, kind }) => `${ip} (${kind})`);
-  const more = standing.length > SHOWN ? ` and ${standing.length - SHOWN} more` : "";
+  const named = standing.map(({ ip, kind }) => `${ip} (${kind})`);
   health.warn(
     "strangers",
-    `these addresses are not allocated while another owner's route, neighbour entry or interface uses them: ${named.join(", ")}${more}`,
+    `these addresses are not allocated while another owner's route, neighbour entry or interface uses them: ${listFirst(named, SHOWN)}`,
   );
 }
 

@@ -1,5 +1,6 @@
 // Task: keeps a hosts file of the trusted VM names, for a DNS server to serve.
 
+import { listFirst } from "#core/first-few.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { vmHosts } from "#core/ledger/vm-hosts.ts";
 import { MINUTE, type Millis } from "#core/time.ts";
@@ -56,8 +57,7 @@ export function createHostsFile({ folder, ledger, onCommit, health }: HostsFileO
 
 function skipped(names: readonly string[], why: string) {
   if (names.length === 0) return [];
-  const listed = names.slice(0, SHOWN).map((name) => JSON.stringify(name));
-  const more = names.length > SHOWN ? ` and ${names.length - SHOWN} more` : "";
-  const what = `the hosts file leaves out ${listed.join(", ")}${more}`;
+  const listed = names.map((name) => JSON.stringify(name));
+  const what = `the hosts file leaves out ${listFirst(listed, SHOWN)}`;
   return [{ what, why, next: "give the VM another name: cocoon-net vm set NAME --mac MAC" }];
 }

@@ -1,5 +1,6 @@
 // The rules that others lost in a flush, as problems for status and doctor.
 
+import { listFirst } from "#core/first-few.ts";
 import type { Lease } from "#core/ledger/lease.ts";
 import type { RuleOwner } from "#broker/node/lost-rules.ts";
 import type { ProblemReport } from "#broker/telemetry/health.ts";
@@ -63,6 +64,5 @@ function namesOf(
     names.add(podName === undefined ? lease.owner.containerId : `${podNamespace}/${podName}`);
   }
   if (names.size === 0) return undefined;
-  const more = names.size > SHOWN ? ` and ${names.size - SHOWN} more` : "";
-  return `${[...names].slice(0, SHOWN).join(", ")}${more}`;
+  return listFirst([...names], SHOWN);
 }

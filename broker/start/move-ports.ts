@@ -7,6 +7,7 @@ import {
   ipv4ToUint,
   macFromBytes,
 } from "#core/address/address.ts";
+import { BoundedMap } from "#core/bounded-map.ts";
 import { isOfContainer } from "#core/ledger/lease.ts";
 import type { Millis } from "#core/time.ts";
 import type { MovePorts } from "#broker/cluster/move-ports.ts";
@@ -17,12 +18,6 @@ const BROADCAST = macFromBytes(new Uint8Array(6).fill(0xff));
 /** MACs that are remembered. The oldest gives way. */
 const LIMIT = 4_096;
 const REPEAT: Millis = 1_500;
-
-function remember<Value>(map: Map<Mac, Value>, mac: Mac, value: Value): void {
-  map.set(mac, value);
-  const [oldest] = map.keys();
-  if (map.size > LIMIT && oldest !== undefined) map.delete(oldest);
-}
 
 /** Nothing acknowledges an announcement, and a VM that has just resumed may miss one. */
 function twice(send: () => void): void {
@@ -36,9 +31,12 @@ export function movePorts(
 ): MovePorts {
   const { table, links } = bridge;
   /** Where a MAC has sent without a lease. The epoch ends with the port's carrier. */
-  const senders = new Map<Mac, { readonly port: number; readonly epoch: number | undefined }>();
+  const senders = new BoundedMap<
+    Mac,
+    { readonly port: number; readonly epoch: number | undefined }
+  >(LIMIT);
   /** VMs that have not used their moved address yet. */
-  const arrivals = new Map<Mac, { readonly ip: Ip; readonly gateway: Ip }>();
+  const arrivals = new BoundedMap<Mac, { readonly ip: Ip; readonly gateway: Ip }>(LIMIT);
 
   function portOf(mac: Mac): number | undefined {
     const sent = senders.get(mac);
@@ -70,7 +68,7 @@ export function movePorts(
   }
 
   guards.ports.watch((mac, port) => {
-    if (port !== undefined) remember(senders, mac, { port, epoch: table.facts(port)?.epoch });
+    if (port !== undefined) senders.set(mac, { port, epoch: table.facts(port)?.epoch });
     introduce(mac);
   });
 
@@ -106,7 +104,7 @@ export function movePorts(
           announce(links.bridge?.index ?? 0, ip, BROADCAST);
       }),
     arrived(mac, ip, gateway) {
-      remember(arrivals, mac, { ip, gateway });
+      arrivals.set(mac, { ip, gateway });
       introduce(mac);
     },
   };

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import type { LedgerRecord } from "#core/ledger/record.ts";
 import type { LoadedLedger } from "#core/ports.ts";
 import { BrokerError } from "#core/errors.ts";
+import { firstFew } from "#core/first-few.ts";
 import { type Disk, folderDisk } from "#journal/disk.ts";
 import { NewerJournal, type Rest, type VisitEntry, readInUse, readJournal } from "#journal/read.ts";
 import { isOfJournal } from "#journal/replace.ts";
@@ -121,11 +122,7 @@ class Entries {
   };
 }
 
-function tell(faults: readonly string[]): string {
-  const told = faults.slice(0, MAX_FAULTS_TOLD).join("; ");
-  const more = faults.length - MAX_FAULTS_TOLD;
-  return more > 0 ? `${told}; and ${more} more` : told;
-}
+const tell = (faults: readonly string[]): string => firstFew(faults, MAX_FAULTS_TOLD).join("; ");
 
 type Unsettled = Pick<LoadedLedger, "condition" | "detail" | "aside">;
 

@@ -2,6 +2,7 @@
 
 import { decodeText } from "#state/decode-text.ts";
 import { isStationMac, parseIp, parseMac } from "#core/address/address.ts";
+import { firstFew } from "#core/first-few.ts";
 import type { MirrorEntry } from "#core/ports.ts";
 import type { Millis } from "#core/time.ts";
 import { type Steps, atOnce } from "#core/in-steps.ts";
@@ -38,11 +39,7 @@ export function decodeMirror(bytes: Uint8Array): MirrorRows {
     if (typeof entry === "string") faults.push(`row ${index}: ${entry}`);
     else entries.push(entry);
   }
-  const more = faults.length - MAX_FAULTS_TOLD;
-  return {
-    entries,
-    faults: more > 0 ? [...faults.slice(0, MAX_FAULTS_TOLD), `and ${more} more`] : faults,
-  };
+  return { entries, faults: firstFew(faults, MAX_FAULTS_TOLD) };
 }
 
 /** Rows of one piece: some 64 KiB, made in about half a millisecond. */

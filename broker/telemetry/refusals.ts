@@ -2,6 +2,7 @@
 
 import type { Problem } from "#api/problems.ts";
 import type { Mac } from "#core/address/address.ts";
+import { BoundedMap } from "#core/bounded-map.ts";
 import type { BusinessEvent } from "#core/events.ts";
 import type { Offer } from "#core/ledger/offers.ts";
 import { NODE_POOL } from "#core/space/pool.ts";
@@ -108,10 +109,10 @@ export function watchRefusals(
   now: () => Millis,
   hasLease: (mac: Mac) => boolean,
 ): () => readonly Problem[] {
-  const refused = new Map<
+  const refused = new BoundedMap<
     string,
     { readonly at: Millis; readonly problem: Problem; readonly isNak: boolean }
-  >();
+  >(MAX_CLIENTS);
   telemetry.subscribe(({ at, name, mac, port }, event) => {
     if (event.event === "lease.bound")
       for (const [key, { problem, isNak }] of refused) {
@@ -128,13 +129,11 @@ export function watchRefusals(
     // Any guest can put any MAC into a message that is dropped before its port is checked.
     if (isDrop && (event.mac === undefined || hasLease(event.mac))) return;
     const key = port ?? (isDrop ? event.reason : (mac ?? name ?? ""));
-    refused.delete(key);
     refused.set(key, {
       at,
       isNak: event.event === "dhcp.refused",
       problem: problemOf("client-refused", { name, mac, port }, cause),
     });
-    if (refused.size > MAX_CLIENTS) refused.delete(refused.keys().next().value ?? "");
   });
   return () => {
     for (const [key, { at }] of refused) if (now() - at > REMEMBERED) refused.delete(key);

@@ -1,6 +1,7 @@
 // Pools below their parents, with how much of each is taken.
 
 import * as z from "zod/mini";
+import { listFirst } from "#core/first-few.ts";
 import type { ServedObject } from "#api/object-answers.ts";
 import { understood } from "#api/object-answers.ts";
 import { parentFinder } from "#core/ipam/plan-tree.ts";
@@ -77,10 +78,9 @@ function rowsOf(node: PoolNode, before: string, below: string): readonly string[
   const prefixOf = ({ project }: PoolNode): string =>
     project === undefined || project === node.project ? "" : `${project}/`;
   const { name, blocks, allocated, total, utilizationPercent, largestFreePrefix, children } = node;
-  const [first = "-", ...more] = blocks;
   const row = [
     `${before}${name}`,
-    more.length === 0 ? first : `${first} and ${more.length} more`,
+    listFirst(blocks, 1) || "-",
     useBar(utilizationPercent / 100),
     `${Math.round(utilizationPercent)} %`,
     `${allocated} of ${total}`,

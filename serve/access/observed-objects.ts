@@ -1,5 +1,6 @@
 // The port to the books as the API gets it: each change is told to the audit log, and what takes how long to the metrics.
 
+import { BoundedMap } from "#core/bounded-map.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { Answer, Change, Identity, Objects, Request } from "#serve/objects.ts";
 import type { Audit } from "./audit.ts";
@@ -13,13 +14,13 @@ export function observeObjects(
   { audit, metrics, clock }: { audit: Audit; metrics: ServerMetrics; clock: () => number },
 ): Objects {
   /** When a change of the object was asked for. */
-  const unheard = new Map<string, number>();
+  const unheard = new BoundedMap<string, number>(MAX_UNHEARD);
 
   async function submit(request: Request): Promise<Answer> {
     if (request.dryRun === true) return objects.submit(request);
     const began = clock();
     const key = keyOf(request.identity);
-    note(unheard, key, began);
+    unheard.set(key, began);
     try {
       const answer = await objects.submit(request);
       metrics.submitted(request, answer, clock() - began);
@@ -59,13 +60,6 @@ export function observeObjects(
     list: (kind) => objects.list(kind),
     [Symbol.asyncDispose]: () => objects[Symbol.asyncDispose](),
   };
-}
-
-function note(unheard: Map<string, number>, key: string, began: number): void {
-  unheard.set(key, began);
-  if (unheard.size <= MAX_UNHEARD) return;
-  const [oldest = ""] = unheard.keys();
-  unheard.delete(oldest);
 }
 
 const keyOf = ({ kind, project, namespace, name }: Identity): string =>

@@ -1,5 +1,6 @@
 // The problems of a cluster's page, from its rows of nodes and pools.
 
+import { firstFew } from "#core/first-few.ts";
 import { type SeenNode, problemsOfNode } from "#cluster/read-nodes.ts";
 import type { PageProblem, Usage } from "#web/view.ts";
 
@@ -70,13 +71,9 @@ export function reportedByNodes(nodes: readonly SeenNode[]): readonly PageProble
 function describe(rows: readonly Usage[]): string {
   const named = rows
     .toSorted((one, other) => other.percent - one.percent)
-    .slice(0, MAX_NAMED)
     .map(
       ({ name, status, used }) =>
         `${name}${status === "Ready" ? "" : ` (${status === "Suspect" ? "Suspect: no heartbeat" : status})`} uses ${used} addresses`,
     );
-  return [
-    ...named,
-    ...(rows.length > MAX_NAMED ? [`and ${rows.length - MAX_NAMED} more`] : []),
-  ].join("; ");
+  return firstFew(named, MAX_NAMED).join("; ");
 }

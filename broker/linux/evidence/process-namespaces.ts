@@ -3,6 +3,7 @@
 
 import { readdir, readlink } from "node:fs/promises";
 import type { Ip } from "#core/address/address.ts";
+import { listFirst } from "#core/first-few.ts";
 import type { NamespaceSighting } from "#core/ports.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import type { Netlink } from "#broker/linux/netlink/netlink.ts";
@@ -132,13 +133,10 @@ const UNREAD: AddressAnswer = { ips: new Set(), whole: false, bytes: 0 };
 
 function describeUnread({ unread, passedOver }: Reading): string | undefined {
   if (unread.size === 0 && passedOver === 0) return undefined;
-  const named = [...unread]
-    .slice(0, SHOWN)
-    .map(([inode, process]) => `${inode} (process ${process})`);
-  const more = unread.size > SHOWN ? ` and ${unread.size - SHOWN} more` : "";
+  const named = [...unread].map(([inode, process]) => `${inode} (process ${process})`);
   const gaps = [
     ...(unread.size > 0
-      ? [`network namespaces have more addresses than are read: ${named.join(", ")}${more}`]
+      ? [`network namespaces have more addresses than are read: ${listFirst(named, SHOWN)}`]
       : []),
     ...(passedOver > 0 ? [`${passedOver} processes were skipped`] : []),
   ];

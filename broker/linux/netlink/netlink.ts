@@ -2,6 +2,7 @@
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { BrokerError } from "#core/errors.ts";
+import { oneAtATime } from "#core/one-at-a-time.ts";
 import { NetlinkCalls, protocol } from "./netlink-calls.ts";
 import { NetlinkChanges, closed, overloaded } from "./netlink-changes.ts";
 import { type Message, type NetlinkRequest, flag, messageType } from "./netlink-codec.ts";
@@ -35,7 +36,7 @@ export function openNetlink(): Netlink {
   const changes = new NetlinkChanges();
   const socket = new NetlinkCalls(protocol.route);
   /** A socket makes one dump at a time. */
-  let turn: Promise<unknown> = Promise.resolve();
+  const inTurn = oneAtATime();
   let waiting = 0;
   async function pause(): Promise<number> {
     await nextTurn();
@@ -71,9 +72,7 @@ export function openNetlink(): Netlink {
       if (waiting >= DUMP_QUEUE_LIMIT)
         throw overloaded(`more than ${DUMP_QUEUE_LIMIT} netlink dumps wait`);
       waiting++;
-      const result = turn.then(() => readTable(type, body, read, extent));
-      turn = Promise.allSettled([result]).then(() => waiting--);
-      return result;
+      return inTurn(() => readTable(type, body, read, extent)).finally(() => waiting--);
     },
     async [Symbol.asyncDispose]() {
       changes.close();
