@@ -67,6 +67,5 @@ function kindOf(word: string) {
   return /^\w[\w.-]*$/.test(word) && !isMistyped ? "name" : "unknown";
 }
 
-/** /etc/ethers leaves out leading zeros, and dnsmasq may put the hardware type first. */
-const macOf = (word: string): string | undefined =>
-  parseMac(word.replace(/^0?1-(?=.*:)/, "").replaceAll(/(?<=^|[:-])[0-9a-f](?=[:-]|$)/gi, "0$&"));
+/** dnsmasq may put the hardware type first. */
+const macOf = (word: string): string | undefined => parseMac(word.replace(/^0?1-(?=.*:)/, ""));
