@@ -1,100 +1,86 @@
-// Turns floating addresses and source prefixes into set elements for the ports on which their VMs run.
+// Keeps the set elements for floating addresses, source prefixes and the routers of `dhcp.routes` current.
 
-import { type Mac, ipFromNumber } from "#core/address/address.ts";
-import { type Prefix, parsePrefix, prefixAddress, prefixLast } from "#core/address/prefix.ts";
+import type { Ip } from "#core/address/address.ts";
+import {
+  type GrantedVms,
+  type VmGrants,
+  grantedVms,
+  vmGrantsOf,
+} from "#core/bridge/granted-vms.ts";
 import { macsOfVm } from "#core/decide/vm-record.ts";
-import { isFloating } from "#core/ledger/static-lease.ts";
+import { parseRoute } from "#core/dhcp-values.ts";
+import { isOfPool } from "#core/space/pool.ts";
 import type { Bridge } from "#broker/bridge/bridge.ts";
 import type { GrantRules } from "#broker/node/grant-rules.ts";
-import { guardSets as sets } from "#broker/node/guard-sets.ts";
-import type { GuardTables, SetElement } from "./guard-tables.ts";
-import { element } from "./port-elements.ts";
+import { type DirectRole, grantElements } from "./grant-elements.ts";
+import type { GuardTables } from "./guard-tables.ts";
 
-interface Station {
-  readonly vm: string;
-  readonly mac: Mac;
-  readonly index: number;
-  readonly port: string;
-}
+const NONE: GrantedVms = { floating: [], sources: [], routers: [] };
+const textOf = (value: object): string =>
+  JSON.stringify(value, (_, part: unknown) => (typeof part === "bigint" ? `${part}` : part));
 
 export class Grants {
-  rules: GrantRules = { vrrp: false, sourceLengths: [] };
+  /** The setting `dhcp.routes`. Call {@link reload} after a change. */
+  routes: readonly string[];
+  vms = NONE;
+  /** Called after {@link vms} has changed. */
+  changed: (() => void) | undefined;
   readonly #bridge: Bridge;
   readonly #tables: Pick<GuardTables, "put">;
-  #routers: readonly { readonly name: string; readonly prefixes: readonly Prefix[] }[] = [];
-  /** The ports of VMs that share an address with another VM. */
-  #partners: ReadonlySet<number> = new Set();
-  #hasElements = false;
+  #grants: VmGrants = { sources: [], routers: [], routed: [], hasPartners: false };
+  #roles: ReadonlyMap<number, DirectRole> = new Map();
 
-  constructor(bridge: Bridge, tables: Pick<GuardTables, "put">) {
+  constructor(bridge: Bridge, tables: Pick<GuardTables, "put">, routes: readonly string[]) {
     this.#bridge = bridge;
     this.#tables = tables;
+    this.routes = routes;
   }
 
-  /** Reads the VM records again. Returns whether {@link rules} changed. */
-  reload(): boolean {
-    const { vms, reservations } = this.#bridge.options.ledger;
-    this.#routers = [...vms.all()]
-      .filter(({ sources }) => sources.length > 0)
-      .map(({ name, sources }) => ({
-        name,
-        prefixes: sources.flatMap((text) => parsePrefix(text) ?? []),
-      }));
-    const lengths = this.#routers.flatMap(({ prefixes }) => prefixes.map(({ length }) => length));
-    const before = JSON.stringify(this.rules);
-    this.rules = {
-      vrrp: [...reservations.floating()].some(({ members = [] }) => members.length > 1),
+  get rules(): GrantRules {
+    const { hasPartners, routed, sources } = this.#grants;
+    const lengths = sources.flatMap(({ prefixes }) => prefixes.map(({ length }) => length));
+    return {
+      hasPartners,
+      routed,
       sourceLengths: [...new Set(lengths)].toSorted((one, other) => one - other),
+      bridgeMac: hasPartners || this.hasRouters ? this.#bridge.links.bridge?.mac : undefined,
     };
-    return JSON.stringify(this.rules) !== before;
   }
 
-  hasPartner(port: number): boolean {
-    return this.#partners.has(port);
+  get hasRouters(): boolean {
+    return this.#grants.routers.length > 0;
+  }
+
+  /** Reads the VM records and the routes again. Returns whether {@link rules} changed. */
+  reload(node: { readonly strict: boolean; readonly gateways: readonly Ip[] }): boolean {
+    const { table, leases, options } = this.#bridge;
+    const [before, hadRouters] = [this.rules, this.hasRouters];
+    const routes = this.routes.map(parseRoute).filter((route) => typeof route !== "string");
+    this.#grants = vmGrantsOf(options.ledger, routes, node);
+    if (this.hasRouters !== hadRouters)
+      for (const mac of leases.macs()) table.changed.macs.add(mac);
+    return textOf(this.rules) !== textOf(before);
+  }
+
+  roleOf(port: number): DirectRole | undefined {
+    return this.#roles.get(port);
   }
 
   /** Marks the ports whose isolation must change. The work grows with the number of grants, not of leases. */
   sync(): void {
-    const { ledger } = this.#bridge.options;
-    if (!this.#hasElements && this.#routers.length === 0 && ledger.reservations.size === 0) return;
-    const elements = this.#sourceElements();
-    const partners = new Set<number>();
-    for (const { ip, members = [] } of ledger.reservations.floating()) {
-      const lease = ledger.lease(ip);
-      if (lease === undefined || !isFloating(lease)) continue;
-      elements.push(element(sets.leased, ip));
-      const stations = members.flatMap((name) => this.#stationsOf(name));
-      for (const { vm, mac, index, port } of stations) {
-        elements.push(element(sets.addresses, port, mac, ip));
-        if (members.length > 1) partners.add(index);
-        for (const other of stations)
-          if (other.vm !== vm && other.port !== port)
-            elements.push(element(sets.partners, port, other.port));
-      }
-    }
-    for (const port of partners.symmetricDifference(this.#partners))
-      this.#bridge.table.changed.ports.add(port);
-    this.#partners = partners;
-    this.#hasElements = elements.length > 0;
+    const { table, leases, options } = this.#bridge;
+    const { ledger, pool } = options;
+    const count = this.#grants.sources.length + this.#grants.routers.length;
+    if (this.vms === NONE && count + ledger.reservations.size === 0) return;
+    const macsOf = macsOfVm.bind(undefined, ledger);
+    const site = { ledger, table, leases, macsOf, isOfPool: isOfPool.bind(undefined, pool) };
+    const vms = grantedVms(site, this.#grants);
+    if (textOf(vms) === textOf(this.vms)) return;
+    const { elements, roles } = grantElements(vms);
     this.#tables.put("grants", elements);
-  }
-
-  #sourceElements(): SetElement[] {
-    return this.#routers.flatMap(({ name, prefixes }) =>
-      this.#stationsOf(name).flatMap(({ port }) =>
-        prefixes.map((prefix) =>
-          element(sets.prefixes, port, prefixAddress(prefix), ipFromNumber(4, prefixLast(prefix))),
-        ),
-      ),
-    );
-  }
-
-  /** The VM's MACs that are on a port now. */
-  #stationsOf(vm: string): readonly Station[] {
-    const { table, options } = this.#bridge;
-    return macsOfVm(options.ledger, vm).flatMap((mac) => {
-      const facts = table.facts(table.presentOn(mac) ?? 0);
-      return facts === undefined ? [] : { vm, mac, index: facts.index, port: facts.name };
-    });
+    for (const port of [...roles.keys(), ...this.#roles.keys()])
+      if (roles.get(port) !== this.#roles.get(port)) table.changed.ports.add(port);
+    [this.vms, this.#roles] = [vms, roles];
+    this.changed?.();
   }
 }

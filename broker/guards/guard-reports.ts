@@ -2,6 +2,7 @@
 
 import { toBrokerError } from "#core/errors.ts";
 import { MINUTE, type Millis } from "#core/time.ts";
+import { hasDirectVms } from "#broker/node/grant-rules.ts";
 import type { GuardRules } from "#broker/node/guard-rules.ts";
 import { ACCESS_TABLE, REQUEST_TABLE, SOURCE_TABLE } from "#broker/node/guard-sets.ts";
 import type { TableName } from "#broker/node/port-kernel.ts";
@@ -14,6 +15,8 @@ import type { GuardTablesOptions, TableFailures } from "./guard-tables.ts";
 const CONTEST = { repairs: 3, within: 5 * MINUTE };
 
 const SERVICE_RULE = "isolation rule";
+/** The problem's code comes from this label, and programs read it. */
+const DIRECT_RULES = "exception for VRRP";
 
 const METADATA_OPEN: ProblemReport = {
   what: "VMs can read the node's cloud credentials",
@@ -73,7 +76,7 @@ export function guardReports(
             what:
               guard === SERVICE_RULE
                 ? "VMs cannot reach each other through a Service or forwarded port"
-                : `the ${guard} is not in force`,
+                : `the ${guard === DIRECT_RULES ? "exception for router VMs and partners" : guard} is not in force`,
             ...causeOf(error, table, failures),
           });
       }
@@ -99,7 +102,7 @@ const guardsOf = (rules: GuardRules): readonly (readonly [Label, TableName, bool
   ["guest MAC check", SOURCE_TABLE, rules.macCheck],
   ["limit of DHCP requests", REQUEST_TABLE, rules.rate !== undefined],
   [SERVICE_RULE, REQUEST_TABLE, rules.ruleIsolation !== undefined],
-  ["exception for VRRP", REQUEST_TABLE, rules.grants?.vrrp === true],
+  [DIRECT_RULES, REQUEST_TABLE, hasDirectVms(rules.grants)],
   ["strict guest isolation", ACCESS_TABLE, rules.strict],
   ["block of node access", ACCESS_TABLE, rules.nodePorts !== undefined],
   ["block of the metadata server", ACCESS_TABLE, rules.metadata.length > 0],

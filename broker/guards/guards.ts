@@ -45,6 +45,9 @@ type RequestHandler = (datagram: Uint8Array, source: Ip) => void;
 export interface Guards extends Task, Presence {
   readonly ports: PortGuards;
   readonly problems: PortProblems;
+  readonly grants: Grants;
+  /** Takes the setting `dhcp.routes` after a reload. */
+  setRoutes(routes: readonly string[]): void;
   /** The effect `block`. */
   block(pairs: readonly BlockedPair[]): boolean;
   /** The effect `guard`. The set elements of all leases in one commit go to the kernel in one batch. */
@@ -96,14 +99,14 @@ export function createGuards(options: GuardsOptions): Guards {
     drifted: reports.drifted,
     written(failures, written) {
       reports.written(failures, written);
-      ports.isolation.passesVrrp =
-        written.grants?.vrrp === true && !failures.has(REQUEST_TABLE.table);
+      ports.isolation.passesPartners =
+        written.grants?.hasPartners === true && !failures.has(REQUEST_TABLE.table);
       ports.isolateByRule(
         written.ruleIsolation !== undefined && !failures.has(REQUEST_TABLE.table),
       );
     },
   });
-  const grants = new Grants(bridge, tables);
+  const grants = new Grants(bridge, tables, config.dhcpRoutes);
   tables.put("boot", [element(guardSets.boot, kernel.boot)]);
   let ranBefore: readonly Mac[] = [];
   /** Tells the next broker how old the sets are. The caller syncs. */
@@ -184,6 +187,12 @@ export function createGuards(options: GuardsOptions): Guards {
     name: "guest security",
     ports,
     problems,
+    grants,
+    setRoutes(routes) {
+      grants.routes = routes;
+      if (grants.reload(rulesOf(options, undefined))) upkeep.touch();
+      ports.sync();
+    },
     isPresent: (mac) => bridge.isPresent(mac),
     departed: () => (checksSources() ? table.departed() : []),
     block(pairs) {
@@ -204,7 +213,7 @@ export function createGuards(options: GuardsOptions): Guards {
       if (changes.some(concernsVmRecord)) {
         for (const mac of bridge.groups.macs()) table.changed.macs.add(mac);
         problems.permitted();
-        if (grants.reload()) upkeep.touch();
+        if (grants.reload(rules)) upkeep.touch();
       }
       ports.sync();
       if (exemptsPods) watch.findContainers();
@@ -243,8 +252,8 @@ export function createGuards(options: GuardsOptions): Guards {
       rules = rulesOf(options, links.bridge?.mac);
       // The flags of running VMs stay as they are until the tables are written.
       ports.isolation.byRule = rules.ruleIsolation !== undefined;
-      grants.reload();
-      ports.isolation.passesVrrp = grants.rules.vrrp;
+      grants.reload(rules);
+      ports.isolation.passesPartners = grants.rules.hasPartners;
       ports.isActive = true;
       ports.sync();
       await repair();

@@ -9,6 +9,7 @@ import type { PortProblems } from "./port-problems.ts";
 
 const ETH_P_IP = 0x0800;
 const ETH_P_ARP = 0x0806;
+const ETH_P_RARP = 0x8035;
 const ARP_REQUEST = 1;
 const IPPROTO_TCP = 6;
 /** Offset of the flags in a TCP header. */
@@ -16,7 +17,7 @@ const TCP_FLAGS = 13;
 const SYN = 2;
 const UNSPECIFIED = ipv4FromUint(0);
 
-/** Resolves to whether the sender got the address, because it is reserved for it. Undefined if it is not reserved at all. */
+/** Resolves to whether the sender got the address, because it is reserved for it or was its last. Undefined if it is neither. */
 export type LeaseStatic = (source: ArpAnswer) => Promise<boolean> | undefined;
 
 export interface LoggedFramesOptions {
@@ -58,6 +59,8 @@ export function handleLoggedFrame(frame: LoggedFrame, options: LoggedFramesOptio
       problems.dropped({ port, mac, reason: "mac-in-use", isLeftover: isLeftover(frame) });
   } else if (prefix === "source") {
     ports.tell(mac, port, ip);
+    // QEMU announces a resumed or migrated VM this way. The VM loses nothing.
+    if (etherType === ETH_P_RARP) return;
     if (ip === undefined)
       return problems.dropped({ port, mac, reason: "protocol", number: etherType });
     const lessee = ports.bridge.leases.macOf(ip);

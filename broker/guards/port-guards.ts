@@ -201,6 +201,8 @@ export class PortGuards {
         elements.push(element(guardSets.addresses, link.name, mac, ip));
       if (this.isolation.spares(link))
         elements.push(...leases.map(({ ip }) => element(guardSets.plain, ip)));
+      if (this.#options.grants.hasRouters)
+        elements.push(...leases.map(({ ip }) => element(guardSets.vms, ip)));
     }
     tables.put(mac, elements);
     this.#forward(mac);
@@ -230,7 +232,7 @@ export class PortGuards {
     else {
       const isCniVm = this.#containerPorts.get(port)?.some(isCocoonVm) === true;
       const user = isVm ? "vm" : isCniVm ? "cni-vm" : "other";
-      const plan = this.isolation.plan(link, user, this.#options.grants.hasPartner(port));
+      const plan = this.isolation.plan(link, user, this.#options.grants.roleOf(port));
       elements.push(...plan.elements);
       if (plan.flags !== undefined) this.#dueFlags.set(port, plan.flags);
     }

@@ -5,6 +5,7 @@ import { guardSets } from "#broker/node/guard-sets.ts";
 import { isProbePort } from "#core/ledger/probe.ts";
 import { type BridgePort, assignedMac } from "#broker/bridge/links.ts";
 import type { PortFlags } from "#broker/node/port-kernel.ts";
+import type { DirectRole } from "./grant-elements.ts";
 import type { SetElement } from "./guard-tables.ts";
 import { element } from "./port-elements.ts";
 
@@ -20,8 +21,8 @@ export interface IsolationPlan {
 export class PortIsolation {
   /** Whether the isolating rule is in the kernel. */
   byRule = false;
-  /** Whether the rules that let VRRP pass are in the kernel. */
-  passesVrrp = false;
+  /** Whether the rules for partners are in the kernel. */
+  passesPartners = false;
   readonly #setting: boolean | "strict";
   readonly #plainPortsOpen: boolean;
   /** The flags that the broker is responsible for, by port. A flag that the operator set on another port stays. */
@@ -50,14 +51,15 @@ export class PortIsolation {
     return this.#owned.get(port)?.hairpin === true;
   }
 
-  plan(link: BridgePort, given: PortUser, hasPartner = false): IsolationPlan {
+  plan(link: BridgePort, given: PortUser, role?: DirectRole): IsolationPlan {
     const user = this.spares(link) ? "other" : given;
     const { index, name } = link;
     const { isolated = false, hairpin = false } = this.#owned.get(index) ?? {};
     const isRouted = user === "vm" && this.byRule;
-    const isIsolated =
+    const isCovered =
       user === "vm" ? this.#setting !== false : user === "cni-vm" && this.#setting === "strict";
-    const isFloating = isIsolated && hasPartner && this.passesVrrp;
+    const isIsolated = isCovered && role !== "router";
+    const isFloating = isIsolated && role === "partner" && this.passesPartners;
     const flags = {
       isolated: isIsolated ? !isRouted && !isFloating : link.isolated && !isolated,
       // A VM reaches itself through a Service only in hairpin mode.

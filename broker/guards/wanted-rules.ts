@@ -14,6 +14,7 @@ export interface RuleSources {
     | "bridge"
     | "dhcpLeasesPerPort"
     | "dhcpLeaseSeconds"
+    | "dhcpRoutes"
     | "dropNodeAccess"
     | "allowNodePort"
     | "allowMetadata"

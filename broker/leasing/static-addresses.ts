@@ -1,9 +1,10 @@
-// Task: leases a reserved address to its VM as soon as that VM uses it without DHCP.
+// Task: leases an address to a VM that uses it without DHCP: its reserved address, or its last one after it has resumed.
 
 import type { Ip, Mac } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
 import { applicantOf } from "#core/decide/guest-address.ts";
 import { unchanged } from "#core/decide/effects.ts";
+import { decideResume, resumableBy } from "#core/decide/resume.ts";
 import { decideReuse, reuseReserved } from "#core/decide/reuse.ts";
 import {
   awaitsStaticLease,
@@ -12,6 +13,7 @@ import {
   floatsOn,
   needsFloatingLease,
 } from "#core/decide/static-address.ts";
+import { decideGuestRelease } from "#core/decide/vm.ts";
 import { asError } from "#core/errors.ts";
 import { isStatic } from "#core/ledger/static-lease.ts";
 import { SECOND } from "#core/time.ts";
@@ -24,6 +26,8 @@ import type { Gate } from "./gate.ts";
 import type { Leasing } from "./writer.ts";
 
 const PERIOD = 10 * SECOND;
+/** A VM that releases its address or is being deleted still sends for a moment. That must not undo the release. */
+const LAST_FRAMES = 3 * SECOND;
 
 export interface StaticAddressesOptions {
   readonly leasing: Leasing;
@@ -34,10 +38,14 @@ export interface StaticAddressesOptions {
   readonly gate: Gate;
   readonly kernel: Pick<PortKernel, "scan">;
   readonly gatewayOf: (ip: Ip) => Ip;
+  /** The lease time of a VM that has resumed. */
+  readonly seconds: () => number;
+  /** Reads which addresses the bridge's ports have taken since the last call. */
+  readonly findHolders?: () => void;
   readonly trouble: (error: Error) => void;
 }
 
-/** The source check reports the VM's first frame. Where it cannot, the task asks by ARP for the unused reservations. */
+/** The source check reports the VM's first frame. Where it cannot, the task asks by ARP for the addresses that VMs may use. */
 export function createStaticAddresses(options: StaticAddressesOptions): Keeper {
   const { leasing, pool, bridge, guards, cocoon, gate, kernel, gatewayOf, trouble } = options;
   const { ledger } = leasing;
@@ -47,11 +55,55 @@ export function createStaticAddresses(options: StaticAddressesOptions): Keeper {
   const mayUse = (port: number, mac: Mac): boolean =>
     guards.ports.claim(port, mac).kind !== "refused" || !bridge.options.macCheck;
 
+  const isClosed = (mac: Mac): boolean => (gate.stopped?.() ?? gate.closed(mac)) !== undefined;
+
   /** A veth is not checked until it has a lease, so its frames are not reported. */
   const hasIdleVeth = (): boolean =>
     Iterator.from(bridge.links.all()).some(
       ({ peer }) => peer?.mac !== undefined && bridge.leases.of(peer.mac).length === 0,
     );
+
+  /** The last addresses of VMs whose frames are not reported. */
+  function unreported(): readonly Ip[] {
+    const macs = [...bridge.links.all()].flatMap(({ index, peer }) =>
+      guards.ports.vmPorts.has(index) ? [] : (peer?.mac ?? []),
+    );
+    if (!guards.reportsSources()) for (const { mac } of ledger.cooling()) if (mac) macs.push(mac);
+    return macs.flatMap((mac) => resumableBy(ledger, pool, mac));
+  }
+
+  /** Without reports, only ARP shows the port of a router VM that returns without DHCP. */
+  function unplaced(): readonly Ip[] {
+    const { routers, sources } = guards.grants.vms;
+    if (guards.reportsSources()) return [];
+    return [
+      ...routers.flatMap(({ ip, stations }) => (stations.length === 0 ? ip : [])),
+      ...sources.flatMap(({ ips, stations }) => (stations.length === 0 ? ips : [])),
+    ];
+  }
+
+  async function resume({ port, mac, ip }: ArpAnswer): Promise<boolean> {
+    const cooledFor = leasing.moment().now - (ledger.lease(ip)?.since ?? -Infinity);
+    if (cooledFor < LAST_FRAMES && bridge.table.isOccupied(port)) return false;
+    const { container, vm } = await bridge.identify(mac, port);
+    if (container !== undefined || isClosed(mac) || !mayUse(port, mac)) return false;
+    if (ledger.lease(ip) === undefined && bridge.charges.remaining(port) <= 0) return false;
+    const additional = guards.ports.claim(port, mac).kind !== "first" && bridge.options.limit > 0;
+    const use = { mac, ip, additional, cocoon: vm && cocoon.find(vm), seconds: options.seconds() };
+    options.findHolders?.();
+    if (!(await leasing.submit("REQUEST", (state, at) => decideResume(state, pool, use, at))))
+      return false;
+    // The node may have closed during the commit, and the address may then be another node's.
+    if (!isClosed(mac)) return place(port, mac);
+    await leasing.submit("RELEASE", (state, at) => decideGuestRelease(state, mac, ip, at, "moved"));
+    return false;
+  }
+
+  function place(port: number, mac: Mac): true {
+    if (guards.ports.claim(port, mac).kind !== "refused") guards.ports.place(port, mac);
+    guards.ports.sync();
+    return true;
+  }
 
   async function lease({ port, mac, ip }: ArpAnswer): Promise<boolean> {
     if (floatsOn(ledger, mac, ip)) {
@@ -64,24 +116,24 @@ export function createStaticAddresses(options: StaticAddressesOptions): Keeper {
     const use = { mac, ip, cocoon: vm && cocoon.find(vm) };
     const reuse = reuseReserved(ledger, applicantOf(use), guards);
     if (container !== undefined || !(reuse ?? awaitsStaticLease(ledger, pool, use))) return false;
-    if ((gate.stopped?.() ?? gate.closed(mac)) !== undefined || !mayUse(port, mac)) return false;
+    if (isClosed(mac) || !mayUse(port, mac)) return false;
     // The VM has a new MAC, and its old one still holds the address.
     if (reuse !== undefined)
       await leasing.submit("REUSE", (state, moment) => decideReuse(state, reuse, guards, moment));
     const isLeased = await leasing.submit("REQUEST", (state, moment) =>
       decideStatic(state, pool, use, moment),
     );
-    if (isLeased && guards.ports.claim(port, mac).kind !== "refused") guards.ports.place(port, mac);
     guards.ports.sync();
-    return isLeased;
+    return isLeased && place(port, mac);
   }
 
   function leaseOnce(seen: ArpAnswer): Promise<boolean> | undefined {
-    if (ledger.reservations.at(seen.ip) === undefined) return undefined;
+    const isReserved = ledger.reservations.at(seen.ip) !== undefined;
+    if (!isReserved && !resumableBy(ledger, pool, seen.mac).includes(seen.ip)) return undefined;
     const key = `${seen.mac} ${seen.ip}`;
     const attempt =
       pending.get(key) ??
-      lease(seen)
+      (isReserved ? lease(seen) : resume(seen))
         .catch((thrown: unknown) => {
           trouble(asError(thrown));
           return false;
@@ -122,11 +174,15 @@ export function createStaticAddresses(options: StaticAddressesOptions): Keeper {
         else if (held?.state !== "leased" && holder.kind !== "floating") unused.push(ip);
       }
       const link = bridge.links.bridge;
-      if (unused.length > 0 && link !== undefined && (!guards.reportsSources() || hasIdleVeth())) {
-        const questions = unused.map((ip) => ({ wanted: ip, sender: gatewayOf(ip) }));
+      const isUnseen = unused.length > 0 && (!guards.reportsSources() || hasIdleVeth());
+      const asked = [...new Set([...(isUnseen ? unused : []), ...unreported(), ...unplaced()])];
+      if (asked.length > 0 && link !== undefined) {
+        const questions = asked.map((ip) => ({ wanted: ip, sender: gatewayOf(ip) }));
         const answered = (answer: ArpAnswer): void => {
-          if (unused.includes(answer.ip) && bridge.links.isOnBridge(bridge.links.get(answer.port)))
-            void leaseOnce(answer);
+          const { port, mac, ip } = answer;
+          if (!asked.includes(ip) || !bridge.links.isOnBridge(bridge.links.get(port))) return;
+          if (bridge.leases.holds(mac, ip)) place(port, mac);
+          else void leaseOnce(answer);
         };
         await kernel.scan(link, questions, answered, signal);
       }

@@ -1,40 +1,80 @@
-// The nftables rules for what the operator grants single VMs: VRRP with a partner, and further source prefixes.
+// The nftables rules for what the operator grants single VMs: direct traffic with other VMs, and further source prefixes.
+// A router VM's port is not isolated. Partners stay isolated from all VMs except each other.
 
-import { ipv4FromUint } from "#core/address/address.ts";
+import { type Mac, ipv4FromUint } from "#core/address/address.ts";
 
 /** A node has these rules only while a VM needs them. */
 export interface GrantRules {
-  readonly vrrp: boolean;
+  readonly hasPartners: boolean;
+  /** The destinations of `dhcp.routes` that have a router, in CIDR notation. */
+  readonly routed: readonly string[];
   /** The lengths of all source prefixes, in ascending order. */
   readonly sourceLengths: readonly number[];
+  readonly bridgeMac?: Mac | undefined;
 }
 
-/** RFC 5798 5.1.1. VRRP by unicast needs ARP. The node answers ARP for other VMs, except under strict isolation. */
-export const vrrpRules = (strict: boolean): readonly string[] => [
-  "ip protocol 112 iifname . oifname @partners accept",
-  ...(strict ? ["ether type arp iifname . oifname @partners accept"] : []),
-];
+export const hasDirectVms = (grants: GrantRules | undefined): boolean =>
+  grants !== undefined && (grants.hasPartners || grants.routed.length > 0);
 
-/** For br_netfilter. Routing lowers the TTL, so this matches only frames that the bridge's rules let pass. */
-export const BRIDGED_VRRP = "ip protocol 112 ip ttl 255 accept";
+/**
+ * The node answers ARP for other VMs, except under strict isolation. Where that answer is good enough, ARP does not pass, so
+ * that unicast still meets the node's firewall and NAT.
+ */
+export const partnerRules = (strict: boolean): readonly string[] =>
+  (strict
+    ? [""]
+    : ["ether type != arp ", "iifname . arp daddr ip @onlink ", "oifname . arp saddr ip @onlink "]
+  ).map((match) => `${match}iifname . oifname @partners accept`);
 
-/** A port's isolation flag has no exceptions. These rules replace it on the ports of VMs that share an address. */
-export const FLOATING_ISOLATION: readonly string[] = [
+/** A port's isolation flag has no exceptions. These rules replace it on the ports of partners. */
+export const PARTNER_ISOLATION: readonly string[] = [
   "iifname @floating oifname != @shared drop",
   "oifname @floating iifname != @shared drop",
 ];
 
-/** A prefix is in the set as its first and last address, so that one plain set holds all lengths. `arp` matches IPv4 over Ethernet. */
-export function sourceRules({ sourceLengths }: GrantRules, arp: string): readonly string[] {
-  return sourceLengths.flatMap((length) => {
-    const hostBits = 2 ** (32 - length) - 1;
-    const [mask, hosts] = [ipv4FromUint(2 ** 32 - 1 - hostBits), ipv4FromUint(hostBits)];
+/** Stops the node's proxy ARP where a VM must answer itself. A packet that is sent to the node has lost its next hop. */
+export const proxyArpRules = (bridgeMac: Mac): readonly string[] =>
+  [
+    "arp saddr ip @next_hops",
+    "oifname @routers arp saddr ip @vms",
+    "oifname . arp saddr ip @onlink",
+  ].map((match) => `arp saddr ether ${bridgeMac} ${match} drop`);
+
+/** For strict isolation. With br_netfilter it also sees bridged frames, which the bridge's rules have already judged. */
+export const strictRules = (grants: GrantRules, bridge: string): readonly string[] => [
+  ...(hasDirectVms(grants) ? ["ether daddr @direct accept", "ether saddr @routers accept"] : []),
+  ...grants.sourceLengths.map(
+    (length) => `oifname "${bridge}" ${rangeKey("ip daddr", length)} @prefixes counter drop`,
+  ),
+];
+
+/** `arp` matches IPv4 over Ethernet. */
+export function sourceRules(
+  { sourceLengths, routed }: GrantRules,
+  subnets: readonly string[],
+  arp: string,
+): readonly string[] {
+  const own = `{ ${[...new Set(subnets)].join(", ")} }`;
+  // A router delivers replies from its destinations. It may not send such packets to the node.
+  const replies = routed.map(
+    (destination) =>
+      `iifname @routers iifname . ether saddr @macs meta pkttype other ip daddr ${own} ip saddr != ${own} ip saddr ${destination} accept`,
+  );
+  const prefixes = sourceLengths.flatMap((length) => {
     // The pool may have grown into the prefix.
     const inPrefix = (source: string): string =>
-      `${source} != @leased iifname . ${length === 32 ? `${source} . ${source}` : `${source} & ${mask} . ${source} | ${hosts}`} @prefixes accept`;
+      `${source} != @leased iifname . ${rangeKey(source, length)} @prefixes accept`;
     return [
       `iifname . ether saddr @macs ether type ip ${inPrefix("ip saddr")}`,
       `iifname . ether saddr @macs ${arp} iifname . arp saddr ether @macs ${inPrefix("arp saddr ip")}`,
     ];
   });
+  return [...prefixes, ...(subnets.length === 0 ? [] : replies)];
+}
+
+/** A prefix is in a set as its first and last address, so that one plain set holds all lengths. */
+function rangeKey(field: string, length: number): string {
+  const hostBits = 2 ** (32 - length) - 1;
+  const [mask, hosts] = [ipv4FromUint(2 ** 32 - 1 - hostBits), ipv4FromUint(hostBits)];
+  return length === 32 ? `${field} . ${field}` : `${field} & ${mask} . ${field} | ${hosts}`;
 }

@@ -2,11 +2,12 @@
 
 import { type Ip, type Mac, ipFamily } from "#core/address/address.ts";
 import {
-  BRIDGED_VRRP,
-  FLOATING_ISOLATION,
   type GrantRules,
+  PARTNER_ISOLATION,
+  partnerRules,
+  proxyArpRules,
   sourceRules,
-  vrrpRules,
+  strictRules,
 } from "./grant-rules.ts";
 import {
   ACCESS_TABLE,
@@ -87,10 +88,12 @@ export function guardText(
 }
 
 function requestChains(rules: GuardRules): readonly string[] {
-  const { rate, groups, ruleIsolation } = rules;
+  const { rate, groups, ruleIsolation, grants } = rules;
   const chains: string[] = [];
   const onRequest: string[] = [];
-  const vrrp = rules.grants?.vrrp === true ? vrrpRules(rules.strict) : [];
+  const partners = grants?.hasPartners === true ? partnerRules(rules.strict) : [];
+  if (grants?.bridgeMac !== undefined)
+    chains.push(chain("proxy_arp", [hook("output", -360), ...proxyArpRules(grants.bridgeMac)]));
   if (rate !== undefined) {
     chains.push(
       perPort("asking", "1m"),
@@ -113,14 +116,14 @@ function requestChains(rules: GuardRules): readonly string[] {
         hook("forward", -360),
         // The frame was sent to the gateway. br_netfilter has translated its destination and bridges it.
         "meta pkttype host ether type ip accept",
-        ...vrrp,
+        ...partners,
         "iifname @isolated oifname != @shared drop",
         "oifname @isolated iifname != @shared drop",
         "iifname . oifname @hairpin drop",
       ]),
     );
-  } else if (vrrp.length > 0)
-    chains.push(chain("vrrp", [hook("forward", -360), ...vrrp, ...FLOATING_ISOLATION]));
+  } else if (partners.length > 0)
+    chains.push(chain("partners", [hook("forward", -360), ...partners, ...PARTNER_ISOLATION]));
   if (onRequest.length > 0)
     chains.push(
       chain("on_request", onRequest),
@@ -144,7 +147,7 @@ function sourceChains(rules: GuardRules): readonly string[] {
     chain("guest", [
       "iifname . ether saddr @macs ether type ip6 accept",
       `iifname . ether saddr @macs ${ARP} iifname . arp saddr ether @macs arp saddr ip 0.0.0.0 accept`,
-      ...(rules.grants === undefined ? [] : sourceRules(rules.grants, ARP)),
+      ...(rules.grants === undefined ? [] : sourceRules(rules.grants, rules.subnets, ARP)),
       // Every VM sends these before it has a lease. They are not worth a report.
       "ether type ip6 counter drop",
       "ip saddr { 0.0.0.0, 169.254.0.0/16 } counter drop",
@@ -233,9 +236,9 @@ function accessChains(rules: GuardRules): readonly string[] {
       chain("between_guests", [
         hook("forward", -10),
         ...fromGuests,
-        ...(rules.grants?.vrrp === true ? [BRIDGED_VRRP] : []),
         "ip saddr @plain accept",
         "ip daddr @plain accept",
+        ...(rules.grants === undefined ? [] : strictRules(rules.grants, bridge)),
         ...subnets.map(
           (subnet) => `oifname "${bridge}" ip daddr ${subnet} ip daddr != @pods counter drop`,
         ),

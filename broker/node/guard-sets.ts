@@ -31,9 +31,17 @@ export const guardSets = {
   flooded: setIn(REQUEST_TABLE, "flooded", IP),
   /** Ports that the broker has put into hairpin mode, each paired with itself. */
   hairpin: setIn(REQUEST_TABLE, "hairpin", PORT, PORT),
-  /** Ports of VMs that share an address, where a rule replaces the isolation flag, and the pairs between which VRRP passes. */
+  /** Ports of partners, where a rule replaces the isolation flag, and the pairs between which frames pass. */
   floating: setIn(REQUEST_TABLE, "floating", PORT),
   partners: setIn(REQUEST_TABLE, "partners", PORT, PORT),
+  /** The partners' addresses that a port resolves without the node. */
+  onLink: setIn(REQUEST_TABLE, "onlink", PORT, IP),
+  /** The routers of `dhcp.routes`: their addresses, and their ports once for each table. */
+  nextHops: setIn(REQUEST_TABLE, "next_hops", IP),
+  routers: setIn(REQUEST_TABLE, "routers", PORT),
+  routerSources: setIn(SOURCE_TABLE, "routers", PORT),
+  /** Floating addresses and, while there is a router, the addresses of running VMs. */
+  vms: setIn(REQUEST_TABLE, "vms", IP),
   /** Port index, epoch and first MAC. */
   occupants: setIn(REQUEST_TABLE, "occupants", NUMBER, NUMBER, MAC),
   /** MAC, port index, the first MAC of its VM, and the second in which it departed or 0. */
@@ -64,6 +72,11 @@ export const guardSets = {
   pods: setIn(ACCESS_TABLE, "pods", IP),
   /** VMs that strict isolation spares, because they were connected under the Go version. */
   plain: setIn(ACCESS_TABLE, "plain", IP),
+  /** The MACs of routers, and the destinations that only bridged frames have: routers, partners and broadcast. */
+  routerMacs: setIn(ACCESS_TABLE, "routers", MAC),
+  directMacs: setIn(ACCESS_TABLE, "direct", MAC),
+  /** All source prefixes, each as its first and last address. */
+  behindVms: setIn(ACCESS_TABLE, "prefixes", IP, IP),
 } as const;
 
 export function setText({ set, type }: SetName, keys: readonly string[]): string {

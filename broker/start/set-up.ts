@@ -67,7 +67,7 @@ export async function setUp(host: Host): Promise<ReadyNode> {
     createClockWatch({ clock, mirroring, log: host.telemetry.log }),
     ...repair.tasks,
     followCocoon(host),
-    ...followVmRecords(host, cluster),
+    ...followVmRecords(host, cluster, network),
     processMemoryKeeper(trimHeap),
     ...(network.uplinks === undefined ? [] : [network.uplinks]),
     ...cluster.tasks,

@@ -1,14 +1,16 @@
-// Wires what follows from VM records: static addresses, the hosts file, and the networks that a grant must not overlap.
+// Wires what follows from VM records: static addresses, router VMs, the hosts file, and the networks that a grant must not overlap.
 
 import type { Prefix } from "#core/address/prefix.ts";
 import { BrokerError } from "#core/errors.ts";
 import { concernsVmRecord } from "#core/ledger/record.ts";
 import type { VmHandlerOptions } from "#broker/api/vm-handlers.ts";
 import type { ClusterPart } from "#broker/cluster/join-cluster.ts";
+import { createRouterVms } from "#broker/guards/router-vms.ts";
 import type { Gate } from "#broker/leasing/gate.ts";
 import { createStaticAddresses } from "#broker/leasing/static-addresses.ts";
 import { openLinks } from "#broker/linux/links.ts";
 import { openPeerRoutePort } from "#broker/linux/peer-routes.ts";
+import { openSourceRoutes } from "#broker/linux/source-routes.ts";
 import { createHostsFile } from "#broker/setup/hosts-file.ts";
 import { gatewayOf } from "#broker/setup/node-pool.ts";
 import { nodeSiteOf } from "#broker/setup/node-site.ts";
@@ -16,19 +18,25 @@ import type { Task } from "#broker/task.ts";
 import type { Network } from "./network.ts";
 import type { Host } from "./open.ts";
 
-export function followVmRecords(host: Host, gate: Gate): readonly Task[] {
+export function followVmRecords(host: Host, gate: Gate, network: Network): readonly Task[] {
   const { config, services, served, health } = host;
   const statics = createStaticAddresses({
     ...host,
     ...services,
     gate,
     gatewayOf: (ip) => gatewayOf(served.recorded, ip),
+    findHolders: () => network.holders.catchUp(),
+    seconds: () => served.config.dhcpLeaseSeconds,
     trouble: (error) => host.telemetry.log.warn(`a static address is not leased: ${error.message}`),
   });
   services.onCommit((changes) => {
     if (changes.some(concernsVmRecord)) statics.touch();
   });
-  return [statics, createHostsFile({ ...services, folder: config.hostsPath, health })];
+  const { grants } = services.guards;
+  served.onChange(() => services.guards.setRoutes(served.config.dhcpRoutes));
+  const routes = openSourceRoutes(host.netlink, config.bridge);
+  const routers = createRouterVms({ ...host, bridge: services.bridge, grants, routes });
+  return [statics, routers, createHostsFile({ ...services, folder: config.hostsPath, health })];
 }
 
 /** Where the cluster's ranges are needed, the result throws while they cannot be read. */

@@ -9,6 +9,7 @@ import { KUBERNETES_PROBLEMS } from "./kubernetes.ts";
 import { POOL_PROBLEMS } from "./pool.ts";
 import { PORT_PROBLEMS } from "./ports.ts";
 import { PROVISION_PROBLEMS } from "./provision.ts";
+import { ROUTER_PROBLEMS } from "./routers.ts";
 import {
   type Fact,
   type Remedy,
@@ -32,6 +33,7 @@ export const PROBLEMS = {
   ...POOL_PROBLEMS,
   ...PORT_PROBLEMS,
   ...PROVISION_PROBLEMS,
+  ...ROUTER_PROBLEMS,
   ...STORE_PROBLEMS,
   ...TRAFFIC_PROBLEMS,
 };

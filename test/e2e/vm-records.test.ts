@@ -115,7 +115,7 @@ const isolatedNode = (isolation: string, filters: number) =>
   });
 
 test.each(ISOLATIONS)(
-  "with isolation %s and br_netfilter %i, only partners use a floating address, and only VRRP passes between them",
+  "with isolation %s and br_netfilter %i, only partners use a floating address, and only they hear each other",
   async (isolation, filters) => {
     await using node = await isolatedNode(isolation, filters);
     const taps = [0, 1, 2].map((number) => node.vms.plug(mac(number)));
@@ -135,7 +135,9 @@ test.each(ISOLATIONS)(
     await node.broker.start();
     expect([vrrp(0), vrrp(1), vrrp(2)]).toEqual([[1], [0], []]);
     for (const from of taps.keys()) {
-      expect(hearers(from, multicast(mac(from), ips[from]!, 17))).toEqual([]);
+      // UDP, and VRRP with keepalived's AH authentication.
+      for (const protocol of [17, 51])
+        expect(hearers(from, multicast(mac(from), ips[from]!, protocol))).toEqual(vrrp(from));
       expect(await passes(node, taps[from]!, mac(from), VIP)).toBe(from < 2);
     }
 
@@ -177,7 +179,7 @@ test("a VM needs no address beside a floating one, and no running VM can borrow 
 
 const holds = async (guest: Guest) => (await run(guest, "ip -o address")).includes(`${VIP}/`);
 
-test.each(["multicast", "unicast"])(
+test.each(["multicast", "unicast", "multicast with AH"])(
   "keepalived by %s elects one holder under strict isolation, and traffic follows a failover without the broker",
   async (mode) => {
     await using node = await startNode({
@@ -191,7 +193,11 @@ test.each(["multicast", "unicast"])(
       const file = join(node.folder, `keepalived-${priority}`);
       const peer = guest === master ? backup : master;
       const peers = mode === "unicast" ? `unicast_peer {\n${peer.ip}\n}\n` : "";
-      const instance = `${peers}interface eth0\nvirtual_router_id 7\npriority ${priority}\nadvert_int 0.2\nvirtual_ipaddress {\n${VIP}/24\n}`;
+      // Only version 2 has authentication, and it counts whole seconds.
+      const version = mode.endsWith("AH")
+        ? "version 2\nadvert_int 1\nauthentication {\nauth_type AH\nauth_pass secret\n}"
+        : "advert_int 0.2";
+      const instance = `${peers}interface eth0\nvirtual_router_id 7\npriority ${priority}\n${version}\nvirtual_ipaddress {\n${VIP}/24\n}`;
       await writeFile(
         file,
         `global_defs {\nvrrp_version 3\n}\nvrrp_instance one {\n${instance}\n}\n`,

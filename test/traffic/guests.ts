@@ -22,6 +22,7 @@ import {
   PORT,
   PROTOCOLS,
   forwardedPortOf,
+  rangeOf,
   unleasedOf,
 } from "./table.ts";
 
@@ -115,7 +116,8 @@ async function configureVm(
   const macs = further?.kind === "interface" ? [mac, SECOND_MAC] : [mac];
   // A new VM has a new name. With the old one, it would count as the old VM and keep its connections.
   const name = `${end.kind}-${mac.replaceAll(":", "")}`;
-  if (end.record !== undefined) await ask("PUT", `/v1/vms/${name}`, { macs });
+  const sources = further?.kind === "prefix" ? [rangeOf(further)] : [];
+  if (end.record !== undefined) await ask("PUT", `/v1/vms/${name}`, { macs, sources });
   if (end.record === "floating") {
     const partners = floatingVms.get(node.folder) ?? new Map<End, string>();
     floatingVms.set(node.folder, partners.set(end, name));
@@ -145,6 +147,8 @@ async function configureVm(
       busybox arping -qU -c 1 -w 0 -I eth0 -s ${further.address} ${further.address} &`,
     );
   }
+  if (further?.kind === "prefix" || further?.kind === "routed")
+    await shell(guest, `ip address add ${further.address}/32 dev lo`);
   if (further?.kind !== "interface") return;
   // Linux answers for this address on both interfaces, and sends from it on the first.
   await plugTap(undo, node, guest, `${id}b`, end, "eth1");
@@ -199,7 +203,12 @@ async function lease(node: Node, guest: NetworkNamespace, end: End, id: string):
 ${end.kind === "tap" ? 'ip link set eth0 mtu "${mtu:-1500}"' : ""}
 ip address add "$ip/$mask" broadcast + dev eth0
 ip route add default via "$router"
+set -- $staticroutes
+while [ $# -gt 1 ]; do ip route replace "$1" via "$2"; shift 2; done
 `;
   await writeFile(script, text, { mode: 0o755 });
-  await shell(guest, `udhcpc -i eth0 -fnq -t 90 -T 1 -O mtu -r ${end.address} -s ${script}`);
+  await shell(
+    guest,
+    `udhcpc -i eth0 -fnq -t 90 -T 1 -O mtu -O staticroutes -r ${end.address} -s ${script}`,
+  );
 }

@@ -20,15 +20,16 @@ import {
   OPEN_PORT,
   REMOTE,
   ROUTER,
+  ROUTER_VM,
   SUBNET,
   type Settings,
   VPN_IP,
   isVm,
+  rangeOf,
 } from "./table.ts";
 
 const VPN_MTU = 1420;
 const SHOW_RULES = "ip rule; ip route; iptables-save -c; nft list ruleset";
-const rangeOf = ({ address }: End): string => address.replace(/\d+$/, "0/24");
 
 /** Everything of one boot. The node's folder outlasts it. */
 type Boot = {
@@ -189,6 +190,7 @@ export class Lab implements AsyncDisposable {
   /** Defaults are left out, except where the broker remembers another value. */
   async #writeConfig(settings: Settings, before: Settings): Promise<void> {
     const config = {
+      dhcp: { routes: [`${rangeOf(ROUTER_VM.further)}=${ROUTER_VM.address}`] },
       "guest-isolation": settings.isolation ?? (before.isolation === undefined ? undefined : true),
       "guest-mac-check": settings.macCheck ?? (before.macCheck === undefined ? undefined : true),
       "drop-node-access": settings.dropNodeAccess,
@@ -246,7 +248,8 @@ async function wire(
     `${realPackets("router0")}
     sysctl -qw net.ipv4.ip_forward=1 net.ipv4.conf.all.send_redirects=0 net.ipv4.conf.router0.send_redirects=0
     ip address add ${METADATA.address}/32 dev lo
-    ip route add ${SUBNET} via ${NODE_IP}`,
+    ip route add ${SUBNET} via ${NODE_IP}
+    ip route add 10.77.0.0/16 via ${NODE_IP}`,
   );
   const [near, link, nearIp, farIp, farMtu] = vpn
     ? ([node, "vpn0", VPN_IP, "100.64.0.1", VPN_MTU] as const)

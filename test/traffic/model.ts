@@ -10,6 +10,7 @@ import {
   type Path,
   REMOTE,
   ROUTER,
+  ROUTER_VM,
   type Settings,
   TAP,
   VPN_IP,
@@ -50,14 +51,25 @@ export function expectationOf(path: Path, situation: Situation): Expectation {
   const noNftables = host.lacks === "nftables" ? /CONFIG_NF_TABLES\b/ : undefined;
   const noBridgeFamily = host.lacks === "bridge family" ? /CONFIG_NF_TABLES_BRIDGE/ : noNftables;
 
+  // Isolation spares a router VM, and partners where the node does not route between them.
+  const withRouter = betweenVms && to === ROUTER_VM;
+  const partners = from !== to && from.record === "floating" && to.record === "floating";
+  const spared =
+    withRouter || (partners && (way === "broadcast" || settings.isolation === "strict"));
+  const isolated = betweenVms && settings.isolation !== false && !spared;
+  const withPrefix =
+    way === "source prefix" || (way === "further address" && to.further?.kind === "prefix");
   // The bridge carries these frames itself. The node's firewall sees them only with br_netfilter.
-  const bridged = onBridge && !translated && !(betweenVms && settings.isolation !== false);
+  const bridged = onBridge && !translated && !isolated;
   const filtered = !bridged || host.bridgeNetfilter === true;
 
   // Our guards and drops. No rule of the host overrides them.
   if (way === "unleased source" && settings.macCheck !== false) return guarded(noBridgeFamily);
-  if (way === "broadcast" && settings.isolation !== false) return { outcome: "dropped" };
-  if (betweenVms && settings.isolation === "strict") return from === to ? {} : guarded(noNftables);
+  if (way === "broadcast" && isolated) return { outcome: "dropped" };
+  // The manual promises direct traffic only with the bridge family, and under strict isolation only between VMs' own addresses.
+  if (spared && noBridgeFamily && settings.isolation !== false) return {};
+  if (spared && settings.isolation === "strict" && (translated || withPrefix)) return {};
+  if (isolated && settings.isolation === "strict") return from === to ? {} : guarded(noNftables);
   if (isVm(from) && to.kind === "node" && settings.dropNodeAccess && way !== "open port")
     return guarded(noNftables);
   if (isVm(from) && to === METADATA && settings.blockMetadata && way === "direct")
@@ -74,8 +86,8 @@ export function expectationOf(path: Path, situation: Situation): Expectation {
     return { outcome: "dropped", blockedBy: host.closesNode };
   if (host.operatorDrops && isGuest(from) && to === ROUTER)
     return { outcome: "dropped", blockedBy: host.operatorDrops };
-  if (host.operatorDrops && from === TAP && to === PLAIN_TAP && filtered && way !== "broadcast")
-    return { outcome: "dropped" };
+  const matchesRule = from === TAP && to === PLAIN_TAP && way !== "broadcast" && !withPrefix;
+  if (host.operatorDrops && matchesRule && filtered) return { outcome: "dropped" };
   // We accept only replies from an interface that is not the primary one.
   if (host.vpn && from === REMOTE) return { outcome: "dropped" };
 
@@ -87,7 +99,7 @@ export function expectationOf(path: Path, situation: Situation): Expectation {
   if (translated && betweenVms && noBridgeFamily && (from === to || settings.isolation !== false))
     return { outcome: passes, unless: noBridgeFamily };
   // A reply that stays on the bridge is translated back only with br_netfilter.
-  const replyBridged = onBridge && !(betweenVms && settings.isolation !== false);
+  const replyBridged = onBridge && !isolated;
   if (translated && replyBridged && passes === `from ${from.address}` && !host.bridgeNetfilter)
     return { outcome: passes, unless: /br_netfilter|bridge-nf-call-iptables/ };
   return { outcome: passes };

@@ -24,8 +24,11 @@ export type End = {
   readonly isStatic?: true;
   /** The VM has a record, and may share the floating address. */
   readonly record?: "floating" | "own";
-  /** A floating address that the VM holds, or the address of its second interface. */
-  readonly further?: { readonly kind: "floating" | "interface"; readonly address: string };
+  /** A floating address, a second interface's, one of a source prefix, or one that `dhcp.routes` routes through the VM. */
+  readonly further?: {
+    readonly kind: "floating" | "interface" | "prefix" | "routed";
+    readonly address: string;
+  };
   /** The other ends only answer. */
   readonly sends?: true;
 };
@@ -59,6 +62,13 @@ export const OTHER_VETH: End = {
   record: "own",
   further: { kind: "interface", address: "10.88.0.17" },
 };
+export const ROUTER_VM: End = {
+  name: "router VM",
+  kind: "tap",
+  address: "10.88.0.18",
+  isStatic: true,
+  further: { kind: "routed", address: "10.78.0.1" },
+};
 export const POD: End = { name: "pod", kind: "pod", address: "10.88.0.15", sends: true };
 const OTHER_POD: End = { name: "other pod", kind: "pod", address: "10.88.0.16" };
 export const NODE: End = { name: "node", kind: "node", address: NODE_IP, sends: true };
@@ -75,11 +85,14 @@ export const METADATA: End = {
   ports: [PORT, 53, 123],
 };
 
-export const GUESTS = [TAP, PLAIN_TAP, VETH, OTHER_VETH, POD, OTHER_POD];
+export const GUESTS = [TAP, PLAIN_TAP, VETH, OTHER_VETH, ROUTER_VM, POD, OTHER_POD];
 export const ENDS = [...GUESTS, NODE, NODE_AS_GATEWAY, ROUTER, REMOTE, METADATA];
 
 export const isVm = ({ kind }: End): boolean => kind === "tap" || kind === "veth";
 export const isGuest = (end: End): boolean => GUESTS.includes(end);
+/** The network of an outside host, or the one behind a VM. */
+export const rangeOf = (end: { readonly address: string } | undefined): string =>
+  end?.address.replace(/\d+$/, "0/24") ?? "";
 export const serviceOf = (end: End): string => `10.96.0.${ENDS.indexOf(end) + 10}`;
 export const forwardedPortOf = (end: End): number => 8000 + ENDS.indexOf(end);
 /** An address of the subnet that the VM configures without a lease. */
@@ -101,8 +114,21 @@ const WAYS = {
   },
   // An answer by UDP would come from the VM's first address.
   "further address": {
-    joins: (from, to, protocol) => protocol === "tcp" && from !== to && to.further !== undefined,
+    joins: (from, to, protocol) =>
+      protocol === "tcp" &&
+      from !== to &&
+      to.further !== undefined &&
+      // Only DHCP clients have that route.
+      (to.further.kind !== "routed" || isVm(from)),
     destination: (_, to) => ({ address: to.further?.address ?? "", port: PORT }),
+  },
+  "source prefix": {
+    joins: (from, to) => from.further?.kind === "prefix" && from !== to && isVm(to),
+    destination: (from, to) => ({
+      address: to.address,
+      port: PORT,
+      source: from.further?.address ?? "",
+    }),
   },
   "open port": {
     joins: (from, to) => isGuest(from) && to.kind === "node",

@@ -108,6 +108,7 @@ export async function startVmBroker(host: Host, firstTakeover = false) {
     gate: { closed: () => undefined },
     kernel: kernel.calls,
     gatewayOf: (ip) => ip,
+    seconds: () => defaults.dhcpLeaseSeconds,
     trouble,
   });
   return {

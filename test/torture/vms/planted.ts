@@ -69,5 +69,5 @@ export const plantedInVms: readonly Planted[] = [
     "!isFloating(lease)",
     "true",
   ),
-  bug("VRRP passes within one VM", "broker/guards/grants.ts", "other.vm !== vm &&", ""),
+  bug("a VM is its own partner", "broker/guards/grant-elements.ts", "other.vm !== vm &&", ""),
 ];

@@ -1,0 +1,46 @@
+// The routes to VMs' source prefixes in the kernel's main table.
+
+import { formatPrefix } from "#core/address/prefix.ts";
+import type { SourceRoute, SourceRoutePort } from "#core/bridge/source-routes.ts";
+import { messageType } from "#broker/linux/netlink/netlink-codec.ts";
+import type { Netlink } from "#broker/linux/netlink/netlink.ts";
+import { readPrefixRoute, routeRequest } from "#broker/linux/netlink/policy-codec.ts";
+import { MAIN_TABLE, ROUTE_PROTOCOL, everyIpv4Entry } from "#broker/linux/netlink/route-codec.ts";
+import { interfaceIndex } from "./libc.ts";
+
+/** The controllers of host routes and peer routes remove every route of their protocol that they do not know. */
+const PROTOCOL = ROUTE_PROTOCOL + 1;
+/** Above the default, so that an operator can add a route to the same prefix. */
+const METRIC = 205;
+/** RTNH_F_ONLINK: the VM's own route may come later. */
+const ON_LINK = 4;
+
+export function openSourceRoutes(netlink: Netlink, bridge: string): SourceRoutePort {
+  function request(op: "add" | "delete", { destination, gateway }: SourceRoute) {
+    const fields = { destination, gateway, table: MAIN_TABLE, protocol: PROTOCOL, metric: METRIC };
+    const link = op === "add" ? { link: interfaceIndex(bridge) ?? 0, flags: ON_LINK } : {};
+    return routeRequest(
+      op,
+      { ...fields, ...link },
+      `${op} a route to ${formatPrefix(destination)}`,
+    );
+  }
+  return {
+    async observe() {
+      const all = await netlink.dump(messageType.getRoute, everyIpv4Entry(), readPrefixRoute);
+      const main = all.filter(({ table }) => table === MAIN_TABLE);
+      return {
+        ours: main.filter(({ protocol }) => protocol === PROTOCOL),
+        foreign: main.filter(({ protocol }) => protocol !== PROTOCOL),
+      };
+    },
+    async apply({ add, remove }) {
+      const answers = await netlink.request([
+        ...remove.map((route) => request("delete", route)),
+        ...add.map((route) => request("add", route)),
+      ]);
+      const refusal = answers.find((answer) => answer !== undefined);
+      if (refusal !== undefined) throw refusal;
+    },
+  };
+}
