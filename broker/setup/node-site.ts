@@ -6,6 +6,7 @@ import type { HostRouting } from "#core/cluster/peer-routes.ts";
 import { capabilitiesOf } from "#core/platforms.ts";
 import type { NodeLink } from "#broker/node/machine.ts";
 import type { PoolFile } from "#state/pool-file.ts";
+import { provisioningOf } from "#state/provisioning-journal.ts";
 import { blocksOf } from "./node-pool.ts";
 import { vpcCidrsOf } from "./recorded-uplinks.ts";
 
@@ -21,7 +22,9 @@ export function nodeSiteOf(
   );
   return {
     subnets: [blocks[0].subnet],
-    areSubnetsRouted: !capabilitiesOf(file.platform).secondaryNics,
+    // A movable node has one alias range for each address of its pool.
+    areSubnetsRouted:
+      !capabilitiesOf(file.platform).secondaryNics && provisioningOf(file)?.movable !== true,
     taken: [
       ...named("the gateway", [singlePrefix(file.gateway)]),
       ...named("on another node", file.away.map(singlePrefix)),
