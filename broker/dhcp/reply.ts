@@ -3,15 +3,8 @@
 import { type Ip, ipv4FromUint, ipv4ToUint } from "#core/address/address.ts";
 import { messageTypes } from "./message.ts";
 import { type OptionField, fieldSize } from "./option-fields.ts";
-import { options, readOption } from "./options.ts";
-import {
-  BOOT_REPLY,
-  ETHERNET,
-  type PacketHeader,
-  decodePacket,
-  encodePacket,
-  messageSize,
-} from "./packet.ts";
+import { options } from "./options.ts";
+import { BOOT_REPLY, ETHERNET, type PacketHeader, encodePacket, messageSize } from "./packet.ts";
 
 interface ReplyHead {
   readonly xid: number;
@@ -71,28 +64,6 @@ const typeFields: Readonly<Record<DhcpReply["type"], OptionField>> = {
 export function encodeReply(reply: DhcpReply, limit: number): Uint8Array | undefined {
   const fields = fitting([typeFields[reply.type], ...reply.fields], limit);
   return fields === undefined ? undefined : encodePacket(headerOf(reply), fields);
-}
-
-/** Reads a reply back, as a client would; undefined for anything else. */
-export function decodeReply(bytes: Uint8Array): DhcpReply | undefined {
-  const packet = decodePacket(bytes);
-  if (typeof packet === "string" || packet.op !== BOOT_REPLY) return undefined;
-  const fields = [...packet.options]
-    .filter(([code]) => code !== options.messageType.code)
-    .map(([code, value]) => ({ code, value }));
-  const { xid, flags, chaddr } = packet;
-  const head = { xid, flags, chaddr, giaddr: ipv4FromUint(packet.giaddr), fields };
-  const yiaddr = ipv4FromUint(packet.yiaddr);
-  switch (readOption(packet.options, options.messageType)) {
-    case messageTypes.offer:
-      return { ...head, type: "offer", yiaddr };
-    case messageTypes.ack:
-      return { ...head, type: "ack", yiaddr, ciaddr: ipv4FromUint(packet.ciaddr) };
-    case messageTypes.nak:
-      return { ...head, type: "nak" };
-    default:
-      return undefined;
-  }
 }
 
 function fitting(

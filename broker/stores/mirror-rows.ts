@@ -5,7 +5,7 @@ import { isStationMac, parseIp, parseMac } from "#core/address/address.ts";
 import { firstFew } from "#core/first-few.ts";
 import type { MirrorEntry } from "#core/ports.ts";
 import type { Millis } from "#core/time.ts";
-import { type Steps, atOnce } from "#core/in-steps.ts";
+import type { Steps } from "#core/in-steps.ts";
 import { keyNormalizer } from "#core/written-values.ts";
 
 /** Faults that are told in words; the rest is counted. */
@@ -62,10 +62,6 @@ export function* mirrorText(entries: readonly MirrorEntry[]): Steps<readonly Buf
   }
   return pieces;
 }
-
-/** {@link mirrorText} in one. */
-export const encodeMirror = (entries: readonly MirrorEntry[]): string =>
-  Buffer.concat(atOnce(mirrorText(entries))).toString("latin1");
 
 function readRow(row: unknown): MirrorEntry | string {
   if (typeof row !== "object" || row === null) return "not an object";

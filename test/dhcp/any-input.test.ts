@@ -5,8 +5,8 @@ import { describe, expect, test } from "vitest";
 import { ip } from "#core/address/address.ts";
 import { readRequest } from "#broker/dhcp/message.ts";
 import { decodePacket, encodePacket } from "#broker/dhcp/packet.ts";
-import { decodeReply } from "#broker/dhcp/reply.ts";
 import { clientPacket } from "#test/kit/client-packet.ts";
+import { decodeReply } from "./decode-reply.ts";
 import { type Engine, startEngine } from "./engine.ts";
 import { corpus } from "./real-packets.ts";
 

@@ -13,12 +13,13 @@ import type { DhcpCounters, DhcpEvent } from "#broker/dhcp/counters.ts";
 import { createDhcpServer } from "#broker/dhcp/server.ts";
 import { type DhcpSettings, dhcpSettings } from "#broker/dhcp/settings.ts";
 import type { Destination, DhcpSocket } from "#broker/dhcp/socket-port.ts";
-import { type DhcpReply, decodeReply } from "#broker/dhcp/reply.ts";
+import type { DhcpReply } from "#broker/dhcp/reply.ts";
 import type { Leasing } from "#broker/leasing/writer.ts";
 import { quietTelemetry, servicesOn } from "#test/kit/services-on.ts";
 import { type FakeRouteTable, fakeRouteTable } from "#test/kit/fake-route-table.ts";
 import { type MemoryDisk, openMemoryStore } from "#test/kit/memory-store.ts";
 import { type ClientPacket, clientPacket } from "#test/kit/client-packet.ts";
+import { decodeReply } from "./decode-reply.ts";
 
 const quiet = quietTelemetry();
 const START = 1_800_000_000_000;

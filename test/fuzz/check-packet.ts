@@ -5,9 +5,10 @@ import { ip } from "#core/address/address.ts";
 import { parsePrefix } from "#core/address/prefix.ts";
 import { readRequest } from "#broker/dhcp/message.ts";
 import { decodePacket, encodePacket } from "#broker/dhcp/packet.ts";
-import { decodeReply, encodeReply } from "#broker/dhcp/reply.ts";
+import { encodeReply } from "#broker/dhcp/reply.ts";
 import { createResponder } from "#broker/dhcp/respond.ts";
 import { dhcpSettings } from "#broker/dhcp/settings.ts";
+import { decodeReply } from "#test/dhcp/decode-reply.ts";
 
 const subnet = parsePrefix("10.207.0.0/16");
 if (subnet === undefined) throw new Error("the subnet is none");

@@ -13,13 +13,17 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fc } from "#test/kit/property.ts";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { decodeMirror, encodeMirror } from "#broker/stores/mirror-rows.ts";
+import { decodeMirror, mirrorText } from "#broker/stores/mirror-rows.ts";
 import { openMirror } from "#broker/stores/mirror-file.ts";
 import { type Mac, ip, ipv4FromUint, macFromBytes } from "#core/address/address.ts";
+import { atOnce } from "#core/in-steps.ts";
 import { FAR_EXPIRY } from "#core/limits.ts";
 import { mirrorEntries, placeholderMac } from "#core/ledger/mirror-entries.ts";
 import { leaseOf } from "#test/contract/ledger-store.ts";
 import { guestAt, restingAt } from "./lease-at.ts";
+
+const encodeMirror = (entries: Parameters<typeof mirrorText>[0]): string =>
+  Buffer.concat(atOnce(mirrorText(entries))).toString("latin1");
 
 let folder = "";
 let path = "";

@@ -1,8 +1,8 @@
 // The DHCP server on a real bridge: what passes the kernel's filter, what leaves on the wire, and the socket's own life.
 
 import { describe, expect, test } from "vitest";
-import { decodeReply } from "#broker/dhcp/reply.ts";
 import { LONGEST_REQUEST } from "#broker/linux/packets/dhcp-filter.ts";
+import { decodeReply } from "#test/dhcp/decode-reply.ts";
 import { addBridge } from "#test/kit/namespaces.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
 import { client, clientPacket } from "#test/kit/client-packet.ts";
