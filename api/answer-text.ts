@@ -2,23 +2,19 @@
 
 import type { IncomingMessage } from "node:http";
 import { BrokerError } from "#core/errors.ts";
+import { readAnswer } from "#io/http.ts";
 
 /** `who` sent it, for messages. */
-export async function readText(
+export const readText = (
   response: IncomingMessage,
   maxBytes: number,
   who: string,
-): Promise<string> {
-  const parts: Buffer[] = [];
-  let length = 0;
-  for await (const part of response as AsyncIterable<Buffer>) {
-    length += part.length;
-    if (length > maxBytes)
-      throw new BrokerError("internal", `${who}'s answer has more than ${maxBytes} bytes`);
-    parts.push(part);
-  }
-  return Buffer.concat(parts, length).toString("utf8");
-}
+): Promise<string> =>
+  readAnswer(
+    response,
+    maxBytes,
+    () => new BrokerError("internal", `${who}'s answer has more than ${maxBytes} bytes`),
+  );
 
 /** What comes while the answer goes on. */
 export async function* linesOf(
@@ -36,14 +32,5 @@ export async function* linesOf(
         hint: "report this with its version",
       });
     yield* lines;
-  }
-}
-
-/** Undefined when it is not JSON: the schema that every reader applies tells so. */
-export function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
   }
 }

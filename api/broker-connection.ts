@@ -1,8 +1,9 @@
 // One HTTP request on the broker's socket, and the errors of a broker that is down or hangs.
 
-import { type IncomingMessage, request as httpRequest } from "node:http";
-import { BrokerError } from "#core/errors.ts";
+import type { IncomingMessage } from "node:http";
+import { BrokerError, asError } from "#core/errors.ts";
 import { remedyOf } from "#core/problems/table.ts";
+import { sendRequest } from "#io/http.ts";
 
 /** How long the broker may take for its health check, which precedes every request. */
 const ALIVE_LIMIT_MS = 2_000;
@@ -44,28 +45,16 @@ function send(
   path: string,
   { signal, body, patience = ANSWER_LIMIT_MS }: RequestOptions,
 ): Promise<IncomingMessage> {
-  return new Promise((resolve, reject) => {
-    const request = httpRequest(
-      {
-        socketPath,
-        method,
-        path,
-        headers: {
-          Host: "cocoon-net",
-          ...(body === undefined
-            ? {}
-            : { "Content-Type": "application/json", "Content-Length": Buffer.byteLength(body) }),
-        },
-        ...(signal === undefined ? {} : { signal }),
-      },
-      resolve,
-    );
-    request.setTimeout(patience, () => request.destroy(new BrokerHangs(socketPath, patience)));
-    request.once("error", (cause) =>
-      reject(cause instanceof BrokerError ? cause : unreachable(socketPath, cause)),
-    );
-    request.end(body);
-  });
+  const headers = {
+    Host: "cocoon-net",
+    ...(body !== undefined && { "Content-Type": "application/json" }),
+  };
+  const silence = { limit: patience, error: () => new BrokerHangs(socketPath, patience) };
+  return sendRequest(socketPath, { method, path, headers, signal, body, silence }).catch(
+    (cause: unknown) => {
+      throw cause instanceof BrokerError ? cause : unreachable(socketPath, asError(cause));
+    },
+  );
 }
 
 function unreachable(socketPath: string, cause: Error): BrokerError {

@@ -2,7 +2,8 @@
 
 import * as z from "zod/mini";
 import { BrokerError, type ErrorCode, errorCodes } from "#core/errors.ts";
-import { linesOf, parseJson, readText } from "./answer-text.ts";
+import { parseJson } from "#core/parse-json.ts";
+import { linesOf, readText } from "./answer-text.ts";
 import {
   type ReservationAnswer,
   type ReservationRequest,

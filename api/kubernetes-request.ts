@@ -2,12 +2,12 @@
 
 import { readFile } from "node:fs/promises";
 import type { IncomingMessage } from "node:http";
-import { get } from "node:https";
 import { join } from "node:path";
 import { type Readable, pipeline } from "node:stream";
 import { createGunzip } from "node:zlib";
 import { BrokerError, asError } from "#core/errors.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
+import { sendRequest } from "#io/http.ts";
 
 export interface KubernetesAccess {
   readonly url: string;
@@ -56,11 +56,9 @@ export async function* getJsonLines(
       accept: "application/json",
       "accept-encoding": "gzip",
     };
-    response = await new Promise<IncomingMessage>((resolve, reject) => {
-      const options = { ca, headers, signal, agent: false, timeout: silence };
-      const request = get(url + path, options, resolve).on("error", reject);
-      request.on("timeout", () => request.destroy(new Error(`no answer for ${silence / 1_000} s`)));
-    });
+    const error = (): Error => new Error(`no answer for ${silence / 1_000} s`);
+    const options = { ca, headers, signal, agent: false, silence: { limit: silence, error } };
+    response = await sendRequest(url + path, options);
     if (response.statusCode !== 200)
       throw refusal(url, response.statusCode, response.headers["retry-after"]);
     accepted?.();

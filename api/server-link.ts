@@ -1,11 +1,11 @@
 // Requests to the server of pools and claims: by its socket or TLS, bounded in size and time, and repeated when an answer was lost.
 
 import { randomUUID } from "node:crypto";
-import { type IncomingMessage, type RequestOptions, request as requestBySocket } from "node:http";
-import { request as requestByTls } from "node:https";
+import type { IncomingMessage } from "node:http";
 import { setTimeout as pause } from "node:timers/promises";
 import { BrokerError, type ErrorCode } from "#core/errors.ts";
 import { parseJson } from "#core/parse-json.ts";
+import { sendRequest } from "#io/http.ts";
 import { linesOf, readText } from "./answer-text.ts";
 import { unanswered } from "./server-silence.ts";
 import { pinnedTo } from "./pinned-certificate.ts";
@@ -131,24 +131,16 @@ function open(
     "User-Agent": "cocoon-net",
     ...(id === undefined ? {} : { "X-Request-Id": id }),
     ...(place.token === undefined ? {} : { Authorization: `Bearer ${place.token}` }),
-    ...(body && { "Content-Type": body.type, "Content-Length": Buffer.byteLength(body.text) }),
+    ...(body && { "Content-Type": body.type }),
   };
-  const options: RequestOptions = {
+  const error = (): Error => new Error(`no data arrived for ${patience / 1_000} s`);
+  return sendRequest(place.server, {
     method,
     path,
     headers,
-    timeout: patience,
-    ...(signal && { signal }),
-  };
-  return new Promise((resolve, reject) => {
-    const request = place.server.startsWith("/")
-      ? requestBySocket({ ...options, socketPath: place.server })
-      : requestByTls(place.server, { ...options, ...pinnedTo(place.ca) });
-    request.once("response", resolve);
-    request.once("timeout", () =>
-      request.destroy(new Error(`no data arrived for ${patience / 1_000} s`)),
-    );
-    request.once("error", reject);
-    request.end(body?.text);
+    signal,
+    body: body?.text,
+    silence: { limit: patience, error },
+    ...(!place.server.startsWith("/") && pinnedTo(place.ca)),
   });
 }

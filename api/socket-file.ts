@@ -1,5 +1,6 @@
 // A server's socket as a file: its folder, what is left of a dead broker, and listening with mode 0600.
 
+import { once } from "node:events";
 import { chmodSync, lstatSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { type Server as NetServer, createConnection } from "node:net";
 import { dirname, join } from "node:path";
@@ -47,7 +48,9 @@ export async function listenOnSocket(
         },
       );
     }
-    await listen(server, born, path, owner);
+    await once(server.listen({ path: born }), "listening").catch((cause: unknown) => {
+      throw listenError(path, cause, owner);
+    });
     chmodSync(born, 0o600);
     renameSync(born, path);
   } finally {
@@ -58,17 +61,6 @@ export async function listenOnSocket(
   return () => {
     if (lstatSync(path, { throwIfNoEntry: false })?.ino === inode) rmSync(path, { force: true });
   };
-}
-
-function listen(server: NetServer, born: string, path: string, owner: SocketOwner): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const failed = (cause: Error) => reject(listenError(path, cause, owner));
-    server.once("error", failed);
-    server.listen({ path: born }, () => {
-      server.off("error", failed);
-      resolve();
-    });
-  });
 }
 
 function privateFolder(path: string, owner: SocketOwner): string {

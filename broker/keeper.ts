@@ -2,7 +2,8 @@
 
 import { type BrokerError, toBrokerError } from "#core/errors.ts";
 import { HOUR, type Millis, SECOND } from "#core/time.ts";
-import { type Task, pause } from "./task.ts";
+import { pause } from "#io/wait.ts";
+import type { Task } from "./task.ts";
 
 /** From a first failure to the next look. Touches bring the look after a failure no sooner than this. */
 const FIRST_RETRY = 2 * SECOND;

@@ -1,6 +1,6 @@
 // The one writer of a journal: what waits while a flush is on its way goes with the next one.
 
-import { setTimeout as pause } from "node:timers/promises";
+import { pause } from "#io/wait.ts";
 import { type Change, encodeChanges } from "./changes.ts";
 import { fileName } from "./contents.ts";
 import { Folder, type FolderOptions } from "./folder.ts";
@@ -206,7 +206,7 @@ export class Writer {
     const { signal } = this.#closing;
     let wait = flushWithin;
     while (this.#flushIsDue && !signal.aborted) {
-      await pause(wait, undefined, { signal }).catch(() => undefined);
+      await pause(wait, signal);
       const file = this.#file;
       try {
         await (file === undefined ? this.commit([]) : file.flush());

@@ -1,23 +1,8 @@
-// What every answer from outside goes through: a limit to its size, words that a terminal can show.
+// Turns an answer from outside into words that a terminal can show, and reads its Retry-After.
 
 const MAX_SAID = 400;
 /** A longer Retry-After is not believed. */
 const MAX_RETRY_AFTER = 120_000;
-
-/** Text of at most `limit` bytes. Throws a RangeError beyond that. */
-export async function readBounded(
-  body: AsyncIterable<Uint8Array> | null,
-  limit: number,
-): Promise<string> {
-  const chunks: Uint8Array[] = [];
-  let size = 0;
-  for await (const chunk of body ?? []) {
-    size += chunk.byteLength;
-    if (size > limit) throw new RangeError(`the answer is longer than ${limit} bytes`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks).toString("utf8");
-}
 
 export const printable = (text: string): string => text.replaceAll(/\p{Cc}/gu, "?");
 

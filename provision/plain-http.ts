@@ -1,7 +1,7 @@
 // One request to a server of the machine's own link, by plain HTTP: no proxy, no redirect, nothing left open when it is given up.
 
-import { type IncomingMessage, request } from "node:http";
-import { readBounded } from "./answer.ts";
+import type { IncomingMessage } from "node:http";
+import { readAnswer, sendRequest } from "#io/http.ts";
 
 export interface PlainRequest {
   readonly method: "GET" | "PUT";
@@ -26,10 +26,8 @@ export async function plainRequest(url: string, options: PlainRequest): Promise<
   const { method, headers, maxBytes, signal } = options;
   signal.throwIfAborted();
   try {
-    const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
-    request(url, { method, headers, signal, agent: false }, resolve).on("error", reject).end();
-    const answer = await promise;
-    const text = await readBounded(answer, maxBytes);
+    const answer = await sendRequest(url, { method, headers, signal, agent: false });
+    const text = await readAnswer(answer, maxBytes);
     return { status: answer.statusCode ?? 0, headers: answer.headers, text };
   } catch (thrown) {
     signal.throwIfAborted();

@@ -4,6 +4,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { BrokerError, asError } from "#core/errors.ts";
 import { isJsonObject } from "#core/written-values.ts";
 import { MAX_BODY_BYTES } from "#api/contract.ts";
+import { readRequest } from "#io/http.ts";
 import { errorBody, errorStatus } from "./error-status.ts";
 
 /** How many characters of a list are gathered before they are handed to the socket. */
@@ -13,7 +14,7 @@ const DRAIN_LIMIT_MS = 10_000;
 
 /** The request's body as JSON. Listeners are attached before this returns, so that a client may close after writing. */
 export async function readJson(request: IncomingMessage): Promise<unknown> {
-  const bytes = await readBody(request);
+  const bytes = await readRequest(request, MAX_BODY_BYTES, bodyTooLarge, endedEarly);
   try {
     return JSON.parse(bytes.toString("utf8")) as unknown;
   } catch (cause) {
@@ -24,36 +25,11 @@ export async function readJson(request: IncomingMessage): Promise<unknown> {
   }
 }
 
-function readBody(request: IncomingMessage): Promise<Buffer> {
-  return new Promise((resolve, reject) => {
-    const parts: Buffer[] = [];
-    let length = 0;
-    request.on("data", (part: Buffer) => {
-      length += part.length;
-      if (length > MAX_BODY_BYTES) reject(bodyTooLarge());
-      else parts.push(part);
-    });
-    request.once("end", () =>
-      resolve(
-        parts.length === 1 && parts[0] !== undefined ? parts[0] : Buffer.concat(parts, length),
-      ),
-    );
-    // A client that goes away in the middle, or whose bytes are no HTTP any more, is no fault of ours.
-    const endedEarly = (cause?: Error) => {
-      // Every request is closed in the end, and an error that nobody hears of costs more than reading the body did.
-      if (request.readableEnded) return;
-      reject(
-        new BrokerError(
-          "invalid-request",
-          "the connection ended before the body was complete",
-          cause === undefined ? {} : { cause },
-        ),
-      );
-    };
-    request.once("error", endedEarly);
-    request.once("close", () => endedEarly());
+/** A client that goes away in the middle, or whose bytes are no HTTP any more, is no fault of ours. */
+const endedEarly = (cause: Error | undefined): BrokerError =>
+  new BrokerError("invalid-request", "the connection ended before the body was complete", {
+    ...(cause && { cause }),
   });
-}
 
 export const bodyTooLarge = (): BrokerError =>
   new BrokerError("invalid-request", `the body exceeds the limit of ${MAX_BODY_BYTES} bytes`, {

@@ -1,6 +1,7 @@
 // Prometheus metrics over TCP: GET /metrics and two health routes. The port is open to the network, so no answer holds a name or a reason.
 
-import { BrokerError, toBrokerError } from "#core/errors.ts";
+import { once } from "node:events";
+import { BrokerError, asError, toBrokerError } from "#core/errors.ts";
 import { sendJson, sendText } from "./exchange.ts";
 import { type Limits, createLimitedServer } from "./limits.ts";
 
@@ -55,31 +56,19 @@ export async function startMetricsListener(options: {
       },
     );
   });
-  await new Promise<void>((resolve, reject) => {
-    const failed = (cause: Error) =>
-      reject(
-        new BrokerError(
-          "system-failure",
-          `metrics cannot be served on ${options.host}:${options.port}: ${cause.message}`,
-          {
-            hint: 'choose another address with --metrics-addr, or --metrics-addr "" for none',
-            cause,
-          },
-        ),
-      );
-    server.once("error", failed);
-    server.listen(
-      { port: options.port, ...(options.host === "" ? {} : { host: options.host }) },
-      () => {
-        server.off("error", failed);
-        resolve();
-      },
-    );
+  const { host, port } = options;
+  server.listen({ port, ...(host === "" ? {} : { host }) });
+  await once(server, "listening").catch((cause: unknown) => {
+    const message = `metrics cannot be served on ${host}:${port}: ${asError(cause).message}`;
+    throw new BrokerError("system-failure", message, {
+      hint: 'choose another address with --metrics-addr, or --metrics-addr "" for none',
+      cause,
+    });
   });
   server.on("error", (error) => options.onError(toBrokerError(error)));
   const address = server.address();
   return {
-    port: typeof address === "object" && address !== null ? address.port : options.port,
+    port: typeof address === "object" && address !== null ? address.port : port,
     async [Symbol.asyncDispose]() {
       await new Promise<void>((resolve) => {
         server.close(() => resolve());

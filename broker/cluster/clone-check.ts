@@ -5,8 +5,8 @@ import type { Ip } from "#core/address/address.ts";
 import { isSingle } from "#core/address/prefix.ts";
 import { BrokerError } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
-import { pause } from "#broker/task.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
+import { within } from "#io/wait.ts";
 import { cloneProof, keepMachine, machineFileBeside, readMachine } from "#state/machine-file.ts";
 import { readMember } from "#state/member-file.ts";
 import type { LinkChecks } from "./link-checks.ts";
@@ -80,16 +80,12 @@ async function checkDisk(options: CloneCheckOptions, own: Glance | undefined): P
 
 /** Undefined where the store does not answer in time. The control loop reports that. */
 async function glance(options: CloneCheckOptions, limit: Millis): Promise<Glance | undefined> {
-  const answered = new AbortController();
   try {
     const central = await options.open();
     await using _store = central.store;
-    const late = pause(limit, answered.signal).then(() => undefined);
-    return await Promise.race([read(central, options), late]);
+    return await within(limit, read(central, options), () => undefined);
   } catch {
     return undefined;
-  } finally {
-    answered.abort();
   }
 }
 

@@ -7,6 +7,7 @@ import { oneAtATime } from "#core/one-at-a-time.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import { moveAddress } from "#cluster/moves/make-move.ts";
 import type { CloudHands } from "#cluster/reclaim/cloud-hands.ts";
+import { within } from "#io/wait.ts";
 import type { Joined } from "./joined.ts";
 
 /** Between two looks at what the other node has done. */
@@ -75,12 +76,8 @@ export function addressFetcher(options: FetchOptions): FetchAddress {
     const joined = options.joined();
     if (joined === undefined) return unreachable();
     const state = running.get(ip) ?? begin(joined, ip, claim);
-    const late = Promise.withResolvers<BrokerError>();
-    const timer = setTimeout(
-      () => void (state.isReleased || late.resolve(tooSlow())),
-      PATIENCE[isCloud ? "cloud" : "local"],
-    );
-    return Promise.race([state.done, late.promise]).finally(() => clearTimeout(timer));
+    const limit = PATIENCE[isCloud ? "cloud" : "local"];
+    return within(limit, state.done, () => (state.isReleased ? state.done : tooSlow()));
   }
 
   return (ip, claim) =>

@@ -7,6 +7,7 @@ import type { Arrival } from "#core/ports.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import type { Departures } from "#cluster/moves/departures.ts";
+import { within } from "#io/wait.ts";
 import type { FetchAddress } from "./fetch-address.ts";
 
 /** After a failure the VM takes the address that it is offered, and does not wait again for so long. */
@@ -130,15 +131,11 @@ export function createFollower(options: FollowOptions): Follower {
       // A runtime asks once, so each of its calls gets a try.
       if (isOwn(ip) || (attached === undefined && failedWithin(ip, GIVEN_UP))) return undefined;
       if (mac !== undefined) waiting.add(mac);
-      const { promise, resolve, reject } = Promise.withResolvers<void>();
-      const timer = setTimeout(resolve, attached === undefined ? WAIT.dhcp : WAIT.cni);
-      void fetchFor(ip, claim).then((error) => {
+      const fetched = fetchFor(ip, claim).then((error) => {
         if (mac !== undefined) waiting.delete(mac);
-        clearTimeout(timer);
-        if (error === undefined || attached?.requested === undefined) resolve();
-        else reject(notFetched(ip, error));
+        if (error !== undefined && attached?.requested !== undefined) throw notFetched(ip, error);
       });
-      return promise;
+      return within(attached === undefined ? WAIT.dhcp : WAIT.cni, fetched, () => undefined);
     },
   };
 }

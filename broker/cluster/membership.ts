@@ -3,9 +3,10 @@
 import type { Feature } from "#core/cluster/move.ts";
 import { BrokerError, asError, inWords, toBrokerError } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
-import { type Task, pause, runTasks } from "#broker/task.ts";
+import { type Task, runTasks } from "#broker/task.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { closeOnStop } from "#cluster/close-on-stop.ts";
+import { pause } from "#io/wait.ts";
 import { type LoopOptions, type Loops, createLoops } from "./member-loops.ts";
 import type { Joined } from "./joined.ts";
 import { MemberReconciler } from "./member-reconciler.ts";

@@ -3,9 +3,10 @@
 import { isDeepStrictEqual } from "node:util";
 import { type Millis, SECOND } from "#core/time.ts";
 import type { Keeper } from "#broker/keeper.ts";
-import { type Task, pause } from "#broker/task.ts";
+import type { Task } from "#broker/task.ts";
 import type { CentralStore, Interest } from "#cluster/central-store.ts";
 import { subscribe } from "#cluster/subscribe.ts";
+import { pause } from "#io/wait.ts";
 import { type KeyView, type Watcher, followKeys } from "./followed-keys.ts";
 import type { Joined } from "./joined.ts";
 import { type Publication, createPublisher } from "./publisher.ts";

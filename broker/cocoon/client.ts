@@ -1,11 +1,12 @@
 // A client for the read-only API of `cocoon daemon`.
 
 import { existsSync } from "node:fs";
-import { type IncomingMessage, get } from "node:http";
+import type { IncomingMessage } from "node:http";
 import * as z from "zod/mini";
 import { parseJson } from "#core/parse-json.ts";
 import { readText } from "#api/answer-text.ts";
 import { SECOND } from "#core/time.ts";
+import { sendRequest } from "#io/http.ts";
 
 const ANSWER_LIMIT = 3 * SECOND;
 /** A VM takes about 300 bytes. */
@@ -44,9 +45,7 @@ export interface CocoonClient {
 
 export function createCocoonClient(socketPath: string): CocoonClient {
   const open = (path: string, signal: AbortSignal): Promise<IncomingMessage> =>
-    new Promise((resolve, reject) => {
-      get({ socketPath, path, signal, agent: false }, resolve).on("error", reject);
-    });
+    sendRequest(socketPath, { path, signal, agent: false });
 
   async function read(
     path: string,

@@ -1,10 +1,11 @@
 // A copy of Cocoon's list of VMs. It depends on nothing but the daemon.
 
 import { createKeeper } from "#broker/keeper.ts";
-import { type Task, pause } from "#broker/task.ts";
+import type { Task } from "#broker/task.ts";
 import type { CocoonVm } from "#core/ledger/lease.ts";
 import type { VmInterface, VmState } from "#core/ledger/vm.ts";
 import { type Millis, SECOND } from "#core/time.ts";
+import { pause } from "#io/wait.ts";
 import type { CocoonClient, ListedVm } from "./client.ts";
 
 /** Between two attempts to follow events. */

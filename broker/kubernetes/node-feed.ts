@@ -5,7 +5,8 @@ import { type KubernetesAccess, retryDelay } from "#api/kubernetes-request.ts";
 import { type BrokerError, toBrokerError } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import type { Timer } from "#broker/keeper.ts";
-import { type Task, pause } from "#broker/task.ts";
+import type { Task } from "#broker/task.ts";
+import { pause } from "#io/wait.ts";
 
 /** A proxy that ends every watch at once must not cause a busy loop. */
 const LEAST_PAUSE: Millis = SECOND / 10;

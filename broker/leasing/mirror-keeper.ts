@@ -9,10 +9,11 @@ import { inSteps } from "#core/in-steps.ts";
 import { sharedRun } from "#core/shared-run.ts";
 import type { Effects } from "./effect-handlers.ts";
 import type { Leasing } from "./writer.ts";
-import { type Task, pause, runTasks } from "#broker/task.ts";
+import { type Task, runTasks } from "#broker/task.ts";
 import { createKeeper } from "#broker/keeper.ts";
 import { type ReportTrouble, whileItLasts } from "#broker/problems.ts";
 import { MINUTE, SECOND } from "#core/time.ts";
+import { pause } from "#io/wait.ts";
 
 /** vk-cocoon waits for a VM's row. Changes by these verbs are written after {@link PROMPT_SETTLE}, others after a second. */
 const PROMPT_VERBS: ReadonlySet<Verb> = new Set(["REQUEST", "RELEASE", "REUSE", "FORGET"]);

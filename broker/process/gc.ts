@@ -2,9 +2,10 @@
 
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { type Task, pause } from "#broker/task.ts";
+import type { Task } from "#broker/task.ts";
 import { createKeeper } from "#broker/keeper.ts";
 import { SECOND } from "#core/time.ts";
+import { pause } from "#io/wait.ts";
 
 /** Between two looks: a minute after the last call all is given back. */
 const PERIOD = 15 * SECOND;

@@ -12,9 +12,9 @@ import type { Pool } from "#core/address/range.ts";
 import { type Survey, compare } from "#core/fsck/compare.ts";
 import { readMemory } from "#broker/leasing/mirror-keeper.ts";
 import { type Against, findingsOf } from "./findings.ts";
-import { pause } from "#broker/task.ts";
 import type { ReportTrouble } from "#broker/problems.ts";
 import type { DecisionTime } from "#core/time.ts";
+import { pause } from "#io/wait.ts";
 
 /** Between the two looks, in milliseconds: longer than a call takes from its commit to its route. */
 const SETTLE = 1_000;

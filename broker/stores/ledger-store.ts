@@ -3,6 +3,7 @@
 import { BrokerError } from "#core/errors.ts";
 import { type Change, recordKey } from "#core/ledger/record.ts";
 import type { LedgerStore, LoadedLedger } from "#core/ports.ts";
+import { within } from "#io/wait.ts";
 import type { Change as Line } from "#journal/changes.ts";
 import type { Disk } from "#journal/disk.ts";
 import { Writer, type WriterOptions } from "#journal/writer.ts";
@@ -65,10 +66,7 @@ export function ledgerStore(
     async [Symbol.asyncDispose](): Promise<void> {
       if (closed !== undefined) return;
       closed = new BrokerError("not-ready", `the ledger ${about} is closed`);
-      const { promise: late, resolve } = Promise.withResolvers<void>();
-      const timer = setTimeout(resolve, CLOSE_LIMIT_MS);
-      await Promise.race([writer.close(), late]);
-      clearTimeout(timer);
+      await within(CLOSE_LIMIT_MS, writer.close(), () => undefined);
     },
   };
 }

@@ -1,6 +1,5 @@
 // cocoon-net node drain: asks a node to give nothing new away, and waits until nobody has an address there.
 
-import { setTimeout as delay } from "node:timers/promises";
 import type { Command } from "commander";
 import { BrokerError } from "#core/errors.ts";
 import { SECOND } from "#core/time.ts";
@@ -8,6 +7,7 @@ import type { CentralStore } from "#cluster/central-store.ts";
 import { leasedOn, setDrain } from "#cluster/drain-node.ts";
 import { readNodes } from "#cluster/read-nodes.ts";
 import type { Context } from "#cli/context.ts";
+import { pause } from "#io/wait.ts";
 
 const PERIOD = 2 * SECOND;
 
@@ -25,7 +25,7 @@ export async function drainNode(
   const signal = context.interrupted();
   await terminal.progress(`waiting until ${node} is empty`, async () => {
     while (!(await isEmpty(central, node))) {
-      await delay(PERIOD, undefined, { signal }).catch(() => undefined);
+      await pause(PERIOD, signal);
       signal.throwIfAborted();
     }
   });

@@ -1,6 +1,5 @@
 // cocoon-net daemon --register: a node without a pool gets one as by `adopt`, with the subnet that its cluster gives.
 
-import { setTimeout } from "node:timers/promises";
 import { BrokerError, inWords, toBrokerError } from "#core/errors.ts";
 import { isCloud } from "#core/platforms.ts";
 import { type Millis, SECOND } from "#core/time.ts";
@@ -13,6 +12,7 @@ import { EXIT_USAGE, exitCodeOf } from "#cli/exit-codes.ts";
 import { planInCluster, writePool } from "#cli/new-pool.ts";
 import { planNetworks } from "#cli/node-networks.ts";
 import { rfc3339 } from "#cli/time-text.ts";
+import { pause } from "#io/wait.ts";
 
 /** Between two tries: a fleet that starts with its store does not storm it. */
 const RETRY: readonly [Millis, Millis] = [5 * SECOND, 15 * SECOND];
@@ -26,7 +26,7 @@ type Pause = (time: Millis, signal: AbortSignal) => Promise<void>;
 export async function registerNode(
   context: Context,
   config: Config,
-  pause: Pause = untilInterrupted,
+  wait: Pause = pause,
 ): Promise<void> {
   const signal = context.interrupted();
   let told = "";
@@ -42,7 +42,7 @@ export async function registerNode(
       told = error.message;
     }
     const [least, most] = RETRY;
-    await pause(least + Math.random() * (most - least), signal);
+    await wait(least + Math.random() * (most - least), signal);
   }
 }
 
@@ -63,7 +63,3 @@ async function takePool(context: Context, config: Config): Promise<void> {
   for (const text of [...plan.warnings, ...warnings]) context.terminal.err(`warning: ${text}\n`);
   context.terminal.err(`registered: this node's subnet is ${pool.subnet}\n`);
 }
-
-/** Never rejects. */
-const untilInterrupted: Pause = (time, signal) =>
-  setTimeout(time, undefined, { signal }).catch(() => undefined);

@@ -2,7 +2,6 @@
 
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 import * as z from "zod/mini";
 import { isCloud } from "#core/platforms.ts";
 import type { Config } from "#config/load.ts";
@@ -16,6 +15,7 @@ import { replaceFile } from "#state/replace-file.ts";
 import type { Context } from "#cli/context.ts";
 import { EXIT_DEGRADED, EXIT_OK, EXIT_USAGE } from "#cli/exit-codes.ts";
 import { runOwnCommand } from "#cli/own-command.ts";
+import { pause } from "#io/wait.ts";
 
 /** In the state folder while a node is being set up anew: teardown takes pool.json away, and its choices with it. */
 const FILE = "rejoin.json";
@@ -40,7 +40,7 @@ type Anew = z.infer<typeof schema>;
 export async function rejoin(
   context: Context,
   config: Config,
-  pause = untilInterrupted,
+  wait = (signal: AbortSignal): Promise<void> => pause(RETRY, signal),
 ): Promise<void> {
   const path = join(config.stateDir, FILE);
   const pool = await readPoolFile(config.poolFile);
@@ -56,7 +56,7 @@ export async function rejoin(
       const isFinal = () => code === EXIT_USAGE || signal.aborted;
       if (!isFinal()) {
         context.terminal.err(`${ended}: it is run again\n`);
-        await pause(signal);
+        await wait(signal);
       }
       if (isFinal())
         throw new BrokerError("provisioning-unfinished", ended, {
@@ -69,9 +69,6 @@ export async function rejoin(
   await run(anew.command, anew.words);
   await rm(path, { force: true });
 }
-
-const untilInterrupted = (signal: AbortSignal): Promise<void> =>
-  delay(RETRY, undefined, { signal }).catch(() => undefined);
 
 async function begun(path: string): Promise<Anew | undefined> {
   const text = await readBounded(path, MAX_BYTES);

@@ -1,7 +1,6 @@
 // cocoon-net daemon --standby: a machine without a pool waits until a node is given up, and takes its place.
 
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { readRules } from "#cluster/cluster-settings.ts";
 import { type ReclaimView, readReclaim } from "#cluster/reclaim/reclaim-view.ts";
@@ -17,6 +16,7 @@ import { provisioningOf } from "#state/provisioning-journal.ts";
 import type { Context } from "#cli/context.ts";
 import { EXIT_USAGE, exitCodeOf } from "#cli/exit-codes.ts";
 import { runOwnCommand } from "#cli/own-command.ts";
+import { pause } from "#io/wait.ts";
 
 /** Between two tries after something went wrong. */
 const RETRY: Millis = 10 * SECOND;
@@ -40,7 +40,7 @@ export async function standBy(context: Context, config: Config): Promise<void> {
       if (error.message !== told)
         terminal.err(`standing by, and trying again: ${inWords(error)}\n`);
       told = error.message;
-      await delay(RETRY, undefined, { signal }).catch(() => undefined);
+      await pause(RETRY, signal);
     }
   }
 }
@@ -71,7 +71,7 @@ async function watch(
       const place = await placeFor(central, config, platform, refused);
       if (place === undefined) {
         tell(`standing by as ${config.nodeName} for the first node on ${platform} that dies`);
-        await delay((seconds * SECOND) / LOOKS, undefined, { signal }).catch(() => undefined);
+        await pause((seconds * SECOND) / LOOKS, signal);
         continue;
       }
       tell(`replacing ${place.node}`);
@@ -84,7 +84,7 @@ async function watch(
       if (await isServable(config)) return;
       refused.add(nameOf(place));
       tell(`${place.node} was not replaced: exit code ${code}`);
-      await delay(RETRY, undefined, { signal }).catch(() => undefined);
+      await pause(RETRY, signal);
     }
   } finally {
     await session.close();

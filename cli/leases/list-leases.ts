@@ -1,6 +1,5 @@
 // Shows the node's leases once, or again whenever they change.
 
-import { setTimeout } from "node:timers/promises";
 import type { Command } from "commander";
 import type { LeaseAnswer } from "#api/contract.ts";
 import { toBrokerError } from "#core/errors.ts";
@@ -8,6 +7,7 @@ import { SECOND } from "#core/time.ts";
 import { type Context, lenientConfig } from "#cli/context.ts";
 import { isForPrograms, isWide, showAnswer } from "#cli/output.ts";
 import { readNode } from "#cli/read-node.ts";
+import { pause } from "#io/wait.ts";
 import {
   type Selection,
   forPrograms,
@@ -78,6 +78,6 @@ export async function watchLeases(
     }
     const rest = Math.min(10 * SECOND, Math.max(SECOND, (performance.now() - began) * SHARE));
     // Rejects only when the signal aborts, which ends the loop.
-    await setTimeout(rest, undefined, { signal }).catch(() => undefined);
+    await pause(rest, signal);
   }
 }

@@ -1,11 +1,11 @@
 // What the leader does: looks at all nodes again and again, and makes the next step of each that is silent or on its way back.
 
-import { setTimeout as delay } from "node:timers/promises";
 import { type ReclaimAction, nextStep } from "#core/cluster/reclaim.ts";
 import { toBrokerError } from "#core/errors.ts";
 import type { ReclaimEvent } from "#core/events.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
 import type { NodeRecord, Predecessor } from "#cluster/records.ts";
+import { pause } from "#io/wait.ts";
 import { holdBrake } from "./hold-brake.ts";
 import type { NodeMachine } from "./cloud-hands.ts";
 import type { DueStep, Leadership, Memory } from "./leadership.ts";
@@ -52,7 +52,7 @@ export async function lead(leadership: Leadership, signal: AbortSignal): Promise
         const done = step(signal).then(() => void running.delete(name));
         running.set(name, done);
       }
-      const rest = delay(period, undefined, { signal }).catch(() => undefined);
+      const rest = pause(period, signal);
       await Promise.race([rest, ...running.values()]);
     }
   } finally {

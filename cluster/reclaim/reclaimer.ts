@@ -1,7 +1,6 @@
 // Task: one process of the cluster, whichever is leader, brings dead nodes' addresses back. Any number of them may run.
 
 import { randomUUID } from "node:crypto";
-import { setTimeout as delay } from "node:timers/promises";
 import { type BrokerError, toBrokerError } from "#core/errors.ts";
 import type { ReclaimEvent } from "#core/events.ts";
 import type { Clock } from "#core/ports.ts";
@@ -10,6 +9,7 @@ import type { CentralStore } from "#cluster/central-store.ts";
 import { closeOnStop } from "#cluster/close-on-stop.ts";
 import { readRules } from "#cluster/cluster-settings.ts";
 import type { Condition, Session } from "#cluster/store.ts";
+import { pause } from "#io/wait.ts";
 import type { CloudHands } from "./cloud-hands.ts";
 import { lead } from "./lead.ts";
 
@@ -58,7 +58,7 @@ export const createReclaimer = (options: ReclaimerOptions): Reclaimer => ({
         if (error.message !== told && !signal.aborted) options.trouble(error);
         told = error.message;
       }
-      await delay(SECOND, undefined, { signal }).catch(() => undefined);
+      await pause(SECOND, signal);
     }
   },
 });
@@ -83,7 +83,7 @@ async function becomeLeader(
       });
       if (outcome.made) return { key: keys.leader, is: outcome.revision };
     }
-    await delay(period, undefined, { signal }).catch(() => undefined);
+    await pause(period, signal);
   }
   return undefined;
 }

@@ -1,6 +1,5 @@
 // The heir's way until nothing reaches the dead machine any more: the reclaimer's own steps, but that nothing is deleted in the cloud.
 
-import { setTimeout as delay } from "node:timers/promises";
 import { type MachineState, nextStep } from "#core/cluster/reclaim.ts";
 import { USUAL_RULES, fencedAfter } from "#core/cluster/reclaim-rules.ts";
 import { BrokerError } from "#core/errors.ts";
@@ -13,6 +12,7 @@ import { readSaga } from "#cluster/reclaim/saga-record.ts";
 import { Transitions } from "#cluster/reclaim/transitions.ts";
 import { readNode } from "#cluster/records.ts";
 import type { Condition } from "#cluster/store.ts";
+import { pause } from "#io/wait.ts";
 import type { Estate } from "./estate.ts";
 
 /** Between two looks at the store while time must pass. */
@@ -89,7 +89,7 @@ export async function takeAway(options: TakingAway): Promise<TakenAway> {
             ? `reclaim is suspended: ${suspended}`
             : `waiting ${Math.round(fencedAfter(saga.fence))} s, by when ${node} has stopped by itself`,
         );
-        await delay(PERIOD, undefined, { signal }).catch(() => undefined);
+        await pause(PERIOD, signal);
         break;
       case "fence":
       case "disinherit":

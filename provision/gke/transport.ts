@@ -2,7 +2,8 @@
 
 import * as z from "zod/mini";
 import { parseJson } from "#core/parse-json.ts";
-import { inOneLine, readBounded, retryAfterOf } from "#provision/answer.ts";
+import { readAnswer } from "#io/http.ts";
+import { inOneLine, retryAfterOf } from "#provision/answer.ts";
 import { reasonOf } from "#provision/errors.ts";
 import { type CallFault, isFault } from "#provision/fault.ts";
 import { repeatCall } from "#provision/repeat-call.ts";
@@ -113,7 +114,7 @@ export class Transport {
         redirect: "error",
         signal,
       });
-      const json = parseJson(await readBounded(data, MAX_BODY_BYTES));
+      const json = parseJson(await readAnswer(data, MAX_BODY_BYTES));
       if (status >= 300) throw this.#refusal(name, status, json, headers.get("retry-after"));
       if (json === undefined) throw noAnswer(name, "the answer is not JSON");
       return json;

@@ -1,12 +1,11 @@
 // Asks Kubernetes whether a user may create an object. For a server-side apply, the API server checks only the verb `patch`
 // before it forwards the request: it cannot know that the object is new.
 
-import type { IncomingMessage } from "node:http";
-import { request } from "node:https";
 import { join } from "node:path";
 import * as z from "zod/mini";
 import { BrokerError, asError } from "#core/errors.ts";
 import { SECOND } from "#core/time.ts";
+import { readAnswer, sendRequest } from "#io/http.ts";
 import { readBounded } from "#state/read-bounded.ts";
 import type { Caller } from "./caller.ts";
 import { MAX_PEM_BYTES } from "./limits.ts";
@@ -62,27 +61,18 @@ async function isAllowed({ url, credentials }: KubernetesApi, spec: object): Pro
   );
   if (token === undefined || ca === undefined)
     throw new Error(`${credentials} must contain token and ca.crt`);
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    const headers = { Authorization: `Bearer ${token.trim()}`, "Content-Type": "application/json" };
-    request(
-      url.replace(/\/$/, "") + REVIEWS,
-      { method: "POST", ca, headers, signal: AbortSignal.timeout(TIMEOUT) },
-      resolve,
-    )
-      .on("error", reject)
-      .end(
-        JSON.stringify({
-          apiVersion: "authorization.k8s.io/v1",
-          kind: "SubjectAccessReview",
-          spec,
-        }),
-      );
+  const response = await sendRequest(url.replace(/\/$/, "") + REVIEWS, {
+    method: "POST",
+    ca,
+    headers: { Authorization: `Bearer ${token.trim()}`, "Content-Type": "application/json" },
+    signal: AbortSignal.timeout(TIMEOUT),
+    body: JSON.stringify({
+      apiVersion: "authorization.k8s.io/v1",
+      kind: "SubjectAccessReview",
+      spec,
+    }),
   });
-  let text = "";
-  for await (const part of response.setEncoding("utf8")) {
-    text += String(part);
-    if (text.length > MAX_ANSWER) throw new Error("the answer is too long");
-  }
+  const text = await readAnswer(response, MAX_ANSWER, () => new Error("the answer is too long"));
   if (response.statusCode !== 200 && response.statusCode !== 201)
     throw new Error(`HTTP status ${response.statusCode}`);
   return z.parse(answerSchema, JSON.parse(text)).status.allowed;

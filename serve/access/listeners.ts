@@ -1,11 +1,12 @@
 // The sockets of the server: one for this machine's root, one with TLS for the others; and how both end without losing an answer.
 
+import { once } from "node:events";
 import { type Server, type ServerOptions, type ServerResponse, createServer } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import type { Server as NetServer, Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { type SocketOwner, listenOnSocket } from "#api/socket-file.ts";
-import { BrokerError } from "#core/errors.ts";
+import { BrokerError, asError } from "#core/errors.ts";
 import { SECOND } from "#core/time.ts";
 import { Bag } from "./bag.ts";
 import type { Listener } from "./front.ts";
@@ -123,19 +124,16 @@ const secureOptions = ({ server, ca }: Trust) => ({
   minVersion: "TLSv1.2" as const,
 });
 
-function listen(server: NetServer, { host, port }: { host: string; port: number }): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const failed = (cause: Error) =>
-      reject(
-        new BrokerError("system-failure", `cannot listen on ${host}:${port}: ${cause.message}`, {
-          hint: 'choose another address with --listen, or --listen "" for the socket alone',
-          cause,
-        }),
-      );
-    server.once("error", failed);
-    server.listen({ port, ...(host === "" ? {} : { host }) }, () => {
-      server.off("error", failed);
-      resolve();
+async function listen(
+  server: NetServer,
+  { host, port }: { host: string; port: number },
+): Promise<void> {
+  server.listen({ port, ...(host === "" ? {} : { host }) });
+  await once(server, "listening").catch((cause: unknown) => {
+    const message = `cannot listen on ${host}:${port}: ${asError(cause).message}`;
+    throw new BrokerError("system-failure", message, {
+      hint: 'choose another address with --listen, or --listen "" for the socket alone',
+      cause,
     });
   });
 }

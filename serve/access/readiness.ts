@@ -2,6 +2,7 @@
 
 import { BrokerError, inWords } from "#core/errors.ts";
 import { SECOND } from "#core/time.ts";
+import { within } from "#io/wait.ts";
 
 /** A store that takes longer to answer is as good as none. */
 const FRESH_LIMIT = 2 * SECOND;
@@ -10,18 +11,14 @@ const FRESH_LIMIT = 2 * SECOND;
 export function createReadiness(fresh: () => Promise<void>, ending: AbortSignal) {
   let asking: Promise<string | undefined> | undefined;
   const ask = async (): Promise<string | undefined> => {
-    const late = Promise.withResolvers<never>();
-    const timer = setTimeout(
-      () => late.reject(new BrokerError("store-unavailable", "the store has not answered in time")),
-      FRESH_LIMIT,
-    );
     try {
-      await Promise.race([fresh(), late.promise]);
+      await within(FRESH_LIMIT, fresh(), () => {
+        throw new BrokerError("store-unavailable", "the store has not answered in time");
+      });
       return undefined;
     } catch (thrown) {
       return inWords(thrown);
     } finally {
-      clearTimeout(timer);
       asking = undefined;
     }
   };

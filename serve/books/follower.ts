@@ -1,12 +1,12 @@
 // Keeps a view of the books up to date, over breaks of the connection and over changes that the store forgot.
 
-import { setTimeout as delay } from "node:timers/promises";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { LATEST, OBJECT_PREFIXES } from "#cluster/pools-backup.ts";
 import { pagesOf } from "#cluster/read-all.ts";
 import type { Observation, Revision } from "#cluster/store.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
+import { pause } from "#io/wait.ts";
 import { CLUSTER_KEYS } from "./cluster-objects.ts";
 import { View } from "./view.ts";
 
@@ -114,7 +114,7 @@ export class Follower implements AsyncDisposable {
         if (!isReady) return onFailure(thrown);
         if (signal.aborted) return;
         this.#trouble(toBrokerError(thrown));
-        await delay(AFTER_FAILURE, undefined, { signal }).catch(() => undefined);
+        await pause(AFTER_FAILURE, signal);
       }
   }
 

@@ -1,10 +1,10 @@
 // Whoever is nearer to the store wins every race for a busy pool. A server that has lost often asks the others to wait for a moment.
 
-import { setTimeout as delay } from "node:timers/promises";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { settle } from "#cluster/settle.ts";
 import type { Revision } from "#cluster/store.ts";
 import type { Millis } from "#core/time.ts";
+import { within } from "#io/wait.ts";
 import type { Follower } from "./follower.ts";
 
 /** Changed by whoever asks. */
@@ -46,6 +46,6 @@ export class Turns {
     const asked = view.revisionAt(TURN) ?? 0n;
     if (asked <= this.#asked) return;
     this.#asked = asked;
-    await Promise.race([delay(LONGEST_TURN), this.#follower.seen(view.revision + 1n)]);
+    await within(LONGEST_TURN, this.#follower.seen(view.revision + 1n), () => undefined);
   }
 }

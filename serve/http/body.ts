@@ -1,6 +1,7 @@
 // A request's body: read up to a limit, as JSON or YAML.
 
 import type { IncomingMessage } from "node:http";
+import { readRequest } from "#io/http.ts";
 import { decodeText } from "#state/decode-text.ts";
 import { type Parsed, parseJson } from "./json-text.ts";
 import { StatusError, badRequest } from "./status.ts";
@@ -38,25 +39,16 @@ export async function readBody(
   return parseYaml(text);
 }
 
-/** By events: an iterator takes longer to make than most bodies to read. */
-function readBytes(request: IncomingMessage): Promise<Buffer> {
-  const { promise, resolve, reject } = Promise.withResolvers<Buffer>();
-  const parts: Buffer[] = [];
-  let length = 0;
-  const take = (part: Buffer): void => {
-    length += part.length;
-    if (length <= MAX_BODY_BYTES) return void parts.push(part);
-    request.off("data", take).pause();
-    reject(tooLarge(MAX_BODY_BYTES));
-  };
-  const end = (): void => {
-    if (request.complete) resolve(Buffer.concat(parts));
-    else reject(badRequest("the connection ended before the body was complete"));
+async function readBytes(request: IncomingMessage): Promise<Buffer> {
+  const refuse = (): StatusError => {
+    request.pause();
+    return tooLarge(MAX_BODY_BYTES);
   };
   if (Number(request.headers["content-length"] ?? 0) > MAX_BODY_BYTES)
-    reject(tooLarge(MAX_BODY_BYTES));
-  else request.on("data", take).on("end", end).on("error", end).on("close", end);
-  return promise;
+    throw tooLarge(MAX_BODY_BYTES);
+  return readRequest(request, MAX_BODY_BYTES, refuse, () =>
+    badRequest("the connection ended before the body was complete"),
+  );
 }
 
 const tooLarge = (limit: number): StatusError =>

@@ -1,8 +1,8 @@
 // An embedded store on its disk: the state that was read from the journal, and the writer that goes on with both.
 
-import { setTimeout as pause } from "node:timers/promises";
 import type { StoreSurroundings } from "#cluster/store.ts";
 import { BrokerError } from "#core/errors.ts";
+import { within } from "#io/wait.ts";
 import type { Disk } from "#journal/disk.ts";
 import { NewerJournal, readJournal } from "#journal/read.ts";
 import { Writer, type WriterOptions } from "#journal/writer.ts";
@@ -49,8 +49,7 @@ export async function openJournal(disk: Disk, options: JournalOptions): Promise<
   });
   const state = new State(kept, clock.boottime());
   const writer = new GroupWriter({ state, journal, path, clock, trouble });
-  const close = () =>
-    Promise.race([writer.close(), pause(CLOSE_LIMIT_MS, undefined, { ref: false })]);
+  const close = () => within(CLOSE_LIMIT_MS, writer.close(), () => undefined);
   try {
     // What a killed process left to the kernel is on disk before anybody sees it.
     await journal.commit([]);

@@ -1,10 +1,10 @@
 // The members of one etcd: a question goes to one after the other until it is answered, and streams to the one that answers.
 
 import { randomInt } from "node:crypto";
-import { setTimeout as delay } from "node:timers/promises";
 import type { Client, ClientDuplexStream } from "@grpc/grpc-js";
 import { BrokerError, asError } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
+import { pause } from "#io/wait.ts";
 import { call, withToken } from "./call.ts";
 import {
   isBusy,
@@ -119,8 +119,7 @@ export function createMembers(
           // What was left meanwhile takes no question any more.
         } else if (!(thrown instanceof BrokerError) && connection === current) throw thrown;
         if (!isBusy(thrown)) leave(connection);
-        if (++failures % names.length === 0)
-          await delay(ROUND_REST, undefined, { signal }).catch(() => undefined);
+        if (++failures % names.length === 0) await pause(ROUND_REST, signal);
       }
     }
     const isDropped = !mayBeDone && !signal.aborted && !isLate(cause);

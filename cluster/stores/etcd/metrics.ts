@@ -1,9 +1,7 @@
 // What a member's /metrics page says. It stands in where Status lacks the quota, or is answered only to root.
 
-import { once } from "node:events";
-import { type IncomingMessage, get as getPlain } from "node:http";
-import { get as getSecure } from "node:https";
 import { type Millis, SECOND } from "#core/time.ts";
+import { sendRequest } from "#io/http.ts";
 import type { EtcdAddress } from "./address.ts";
 import { secretOf } from "./connect.ts";
 
@@ -22,15 +20,10 @@ export interface EtcdMetrics {
 export async function readMetrics({ tls }: EtcdAddress, member: string): Promise<EtcdMetrics> {
   const options = { agent: false, signal: AbortSignal.timeout(LIMIT) };
   const [ca, key, cert] = await Promise.all([tls?.ca, tls?.key, tls?.cert].map(secretOf));
-  const request =
-    tls === undefined
-      ? getPlain(`http://${member}/metrics`, options)
-      : getSecure(`https://${member}/metrics`, { ...options, ca, key, cert });
-  // A later error also ends the body below.
-  request.on("error", () => undefined);
-  const [response]: IncomingMessage[] = await once(request, "response");
+  const url = `${tls === undefined ? "http" : "https"}://${member}/metrics`;
+  const response = await sendRequest(url, { ...options, ca, key, cert });
   let text = "";
-  for await (const chunk of response ?? []) {
+  for await (const chunk of response) {
     text += String(chunk);
     if (text.length > MAX_METRICS) break;
   }

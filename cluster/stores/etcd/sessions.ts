@@ -1,9 +1,9 @@
 // Sessions as etcd's leases: each is renewed three times within its length, and ends on our clock when that fails for too long.
 
-import { setTimeout as delay } from "node:timers/promises";
 import { BrokerError, asError } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import type { Session, StoreSurroundings } from "#cluster/store.ts";
+import { pause } from "#io/wait.ts";
 import type { Keepalive } from "./keepalive.ts";
 
 /** Renewals within a session's length. */
@@ -33,13 +33,11 @@ export function keepSession(
   const lasts = (ttl: number): Millis => ttl * SECOND * CERTAIN;
   let deadline = asked + lasts(seconds);
   let closedAt = Infinity;
-  const pause = (time: Millis): Promise<void> =>
-    delay(time, undefined, { signal: stop }).catch(() => undefined);
 
   async function keep(): Promise<void> {
     const rest = Math.min((seconds * SECOND) / RENEWALS, renewWithin);
     let isTold = false;
-    await pause(rest);
+    await pause(rest, stop);
     for (let left = rest; !stop.aborted && left > 0; left = deadline - clock.boottime()) {
       const begun = clock.boottime();
       try {
@@ -47,11 +45,11 @@ export function keepSession(
         if (ttl <= 0) break;
         deadline = begun + lasts(ttl);
         isTold = false;
-        await pause(rest);
+        await pause(rest, stop);
       } catch (thrown) {
         if (!isTold && !stop.aborted) trouble(notRenewed(thrown));
         isTold = true;
-        await pause(RETRY_REST);
+        await pause(RETRY_REST, stop);
       }
     }
     ended.abort();

@@ -1,10 +1,10 @@
 // Changes behind a revision, over any break of the connection.
 
-import { setTimeout as delay } from "node:timers/promises";
 import { BrokerError, asError, toBrokerError } from "#core/errors.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
 import type { Interest, Subscription } from "#cluster/central-store.ts";
 import type { Observation, Observed, Revision } from "#cluster/store.ts";
+import { pause } from "#io/wait.ts";
 import type { Members, Stream } from "./members.ts";
 import type { Space } from "./space.ts";
 import type { Reply, Response } from "./wire.ts";
@@ -64,7 +64,7 @@ export async function* watch(
       if (failures === 0) trouble(interrupted(prefix, thrown));
     }
     const rest = Math.min(LONGEST_REST, FIRST_REST * 2 ** failures);
-    await delay(rest, undefined, { signal }).catch(() => undefined);
+    await pause(rest, signal);
   }
 }
 

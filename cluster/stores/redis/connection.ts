@@ -4,6 +4,7 @@ import { isIP } from "node:net";
 import { createClient } from "redis";
 import { BrokerError, asError } from "#core/errors.ts";
 import { SECOND, type Millis } from "#core/time.ts";
+import { within } from "#io/wait.ts";
 import { readBounded } from "#state/read-bounded.ts";
 import type { RedisAddress, Server } from "./address.ts";
 import { faultOf, unavailable } from "./fault.ts";
@@ -67,7 +68,7 @@ export async function connectTo(
   // Each command that a broken connection takes with it fails by itself.
   client.on("error", () => undefined);
   try {
-    await within(CONNECT_LIMIT, client.connect());
+    await answered(CONNECT_LIMIT, client.connect());
   } catch (thrown) {
     client.destroy();
     const fault = faultOf(thrown, server);
@@ -81,7 +82,7 @@ export async function connectTo(
     async send(commands, limit) {
       try {
         const replies = commands.map((command) => client.sendCommand([...command]));
-        return await within(limit, Promise.all<unknown>(replies));
+        return await answered(limit, Promise.all<unknown>(replies));
       } catch (thrown) {
         if (thrown instanceof Silence) client.destroy();
         throw faultOf(thrown, server);
@@ -93,15 +94,10 @@ export async function connectTo(
 
 class Silence extends Error {}
 
-async function within<Result>(limit: Millis, work: Promise<Result>): Promise<Result> {
-  const { promise: silence, reject } = Promise.withResolvers<never>();
-  const timer = setTimeout(() => reject(new Silence(`${limit} ms of silence`)), limit);
-  try {
-    return await Promise.race([work, silence]);
-  } finally {
-    clearTimeout(timer);
-  }
-}
+const answered = <Result>(limit: Millis, work: Promise<Result>): Promise<Result> =>
+  within(limit, work, () => {
+    throw new Silence(`${limit} ms of silence`);
+  });
 
 async function readOptional(path: string | undefined): Promise<string | undefined> {
   if (path === undefined) return undefined;

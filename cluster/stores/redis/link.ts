@@ -1,8 +1,8 @@
 // The way to the store over any number of connections: a call is tried again until it is answered or its time is up.
 
-import { setTimeout as pause } from "node:timers/promises";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
+import { pause } from "#io/wait.ts";
 import type { RedisAddress } from "./address.ts";
 import { type Call, askConfirmed } from "./confirm.ts";
 import { type Connection, connectTo, readAccess } from "./connection.ts";
@@ -106,7 +106,7 @@ export function createLink(address: RedisAddress, history: History): Link {
             cause: error,
           });
         }
-        await pause(rest, undefined, { signal: closed.signal }).catch(() => undefined);
+        await pause(rest, closed.signal);
         rest = Math.min(2 * rest, LONGEST_PAUSE);
       }
   }

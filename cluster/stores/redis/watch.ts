@@ -1,9 +1,9 @@
 // Follows the change stream, whose revisions have no gaps: one that is missing was dropped before we read it.
 
-import { setTimeout as pause } from "node:timers/promises";
 import type { Observation, Revision } from "#cluster/store.ts";
 import { toBrokerError, type BrokerError } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
+import { pause } from "#io/wait.ts";
 import type { History } from "./history.ts";
 import type { Link } from "./link.ts";
 import { type Answer, stepsOf } from "./reply.ts";
@@ -73,6 +73,6 @@ export async function* watchChanges(
       if (signal.aborted) return;
       if (history.lost() !== lostBefore) return yield { restart: true };
       trouble(toBrokerError(thrown));
-      await pause(AFTER_FAILURE, undefined, { signal }).catch(() => undefined);
+      await pause(AFTER_FAILURE, signal);
     }
 }
