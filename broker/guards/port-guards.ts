@@ -202,7 +202,8 @@ export class PortGuards {
       if (this.isolation.spares(link))
         elements.push(...leases.map(({ ip }) => element(guardSets.plain, ip)));
       if (this.#options.grants.hasRouters)
-        elements.push(...leases.map(({ ip }) => element(guardSets.vms, ip)));
+        for (const { ip } of leases.filter((lease) => !isPod(lease)))
+          elements.push(element(guardSets.vms, ip), element(guardSets.clients, ip));
     }
     tables.put(mac, elements);
     this.#forward(mac);

@@ -76,7 +76,8 @@ export function createRouterVms(options: RouterVmsOptions): Keeper {
       mayHaveRoutes = true;
       const plan = planSourceRoutes(wanted, await routes.observe());
       ({ yielded } = plan);
-      if (plan.add.length + plan.remove.length > 0) await routes.apply(plan);
+      const refusal = await routes.apply(plan);
+      if (refusal !== undefined) throw refusal;
       mayHaveRoutes = wanted.length > 0;
     },
     trouble: ({ message: why }) => (failures = [problemOf("router VMs/failed", { why })]),

@@ -35,12 +35,12 @@ export function openSourceRoutes(netlink: Netlink, bridge: string): SourceRouteP
       };
     },
     async apply({ add, remove }) {
+      if (add.length + remove.length === 0) return undefined;
       const answers = await netlink.request([
         ...remove.map((route) => request("delete", route)),
         ...add.map((route) => request("add", route)),
       ]);
-      const refusal = answers.find((answer) => answer !== undefined);
-      if (refusal !== undefined) throw refusal;
+      return answers.find((answer) => answer !== undefined);
     },
   };
 }

@@ -55,11 +55,13 @@ export function sourceRules(
   arp: string,
 ): readonly string[] {
   const own = `{ ${[...new Set(subnets)].join(", ")} }`;
-  // A router delivers replies from its destinations. It may not send such packets to the node.
-  const replies = routed.map(
-    (destination) =>
-      `iifname @routers iifname . ether saddr @macs meta pkttype other ip daddr ${own} ip saddr != ${own} ip saddr ${destination} accept`,
-  );
+  // A router delivers replies to VMs, and forwards their packets. It may use foreign sources for nothing else.
+  const forwarded = routed
+    .flatMap((destination) => [
+      `meta pkttype other ip daddr ${own} ip saddr != ${own} ip saddr ${destination}`,
+      `ip saddr @clients ip daddr != ${own} ip daddr ${destination}`,
+    ])
+    .map((match) => `iifname @routers iifname . ether saddr @macs ${match} accept`);
   const prefixes = sourceLengths.flatMap((length) => {
     // The pool may have grown into the prefix.
     const inPrefix = (source: string): string =>
@@ -69,7 +71,7 @@ export function sourceRules(
       `iifname . ether saddr @macs ${arp} iifname . arp saddr ether @macs ${inPrefix("arp saddr ip")}`,
     ];
   });
-  return [...prefixes, ...(subnets.length === 0 ? [] : replies)];
+  return [...prefixes, ...(subnets.length === 0 ? [] : forwarded)];
 }
 
 /** A prefix is in a set as its first and last address, so that one plain set holds all lengths. */

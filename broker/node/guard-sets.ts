@@ -42,6 +42,8 @@ export const guardSets = {
   routerSources: setIn(SOURCE_TABLE, "routers", PORT),
   /** Floating addresses and, while there is a router, the addresses of running VMs. */
   vms: setIn(REQUEST_TABLE, "vms", IP),
+  /** The VMs whose packets a router may forward. */
+  clients: setIn(SOURCE_TABLE, "clients", IP),
   /** Port index, epoch and first MAC. */
   occupants: setIn(REQUEST_TABLE, "occupants", NUMBER, NUMBER, MAC),
   /** MAC, port index, the first MAC of its VM, and the second in which it departed or 0. */

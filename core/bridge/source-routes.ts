@@ -66,6 +66,6 @@ export function planSourceRoutes(
 
 export interface SourceRoutePort {
   observe(): Promise<StandingRoutes>;
-  /** Throws the kernel's first refusal, after it has tried every change. */
-  apply(plan: SourceRoutePlan): Promise<void>;
+  /** Returns the kernel's first refusal, after it has tried every change. */
+  apply(plan: Pick<SourceRoutePlan, "add" | "remove">): Promise<Error | undefined>;
 }

@@ -54,6 +54,10 @@ test.concurrent.each([["true", 0] as const, ...oneOf(OTHER_HOSTS)])(
     );
     await reaches(vm, ALLOWED);
     await reaches(firewall, BLOCKED);
+    if (filters === 0) {
+      await sh(firewall, `iptables -t nat -I POSTROUTING -s ${other.ip} -j RETURN`);
+      await reaches(other, ALLOWED);
+    }
     await node.broker.stop();
     await node.broker.start();
     await sh(firewall, "ip neighbour flush all");
