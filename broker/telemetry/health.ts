@@ -1,5 +1,6 @@
 // How the broker is doing: whether it serves, what it found at start, and what is wrong now, as status and health checks tell it.
 
+import { BoundedMap } from "#core/bounded-map.ts";
 import type { LoadedLedger } from "#core/ports.ts";
 import type { NodeItem, StatusAnswer } from "#api/contract.ts";
 import type { Problem } from "#api/problems.ts";
@@ -31,10 +32,10 @@ export class Health {
   problems: () => Promise<readonly Problem[]> = async () => [];
   ledger: Omit<LoadedLedger, "records"> = { condition: "missing" };
   setup: readonly NodeItem[] = [];
-  readonly #warnings = new Map<
+  readonly #warnings = new BoundedMap<
     string,
     { readonly label: Label; readonly warning: Warning<Reports | string> }
-  >();
+  >(MAX_WARNINGS);
 
   /** Why no pod should be sent here: it would get no address, or could reach nobody. */
   get unfit(): string | undefined {
@@ -70,10 +71,7 @@ export class Health {
   }
 
   #put(about: string, label: Label, warning: Warning<Reports | string>): void {
-    this.#warnings.delete(about);
     this.#warnings.set(about, { label, warning });
-    const oldest = this.#warnings.keys().next().value;
-    if (this.#warnings.size > MAX_WARNINGS && oldest !== undefined) this.#warnings.delete(oldest);
   }
 
   /** Every warning that holds now. */
