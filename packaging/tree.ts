@@ -18,7 +18,7 @@ import { shippedModuleFiles } from "./modules.ts";
 import { isElf, tooNew, versionNeeds } from "./symbol-versions.ts";
 
 const ROOT = join(import.meta.dirname, "..");
-const EXECUTABLES = new Set(["cocoon-net", "cocoon-ipam", "bin/node"]);
+const EXECUTABLES = new Set(["cocoon-net", "cocoon-ipam", "bin/node", "libvirt-hook"]);
 
 /** The files that `cocoon-net install` copies, each with its source (cli/install/builds.ts). */
 const FILE_LIST = "files.json";
@@ -31,7 +31,11 @@ function sources(target: Architecture): Map<string, string> {
     names.map((name): [string, string] => [name, join(folder, name)]);
   return new Map([
     ...from(target.packageFolder(`node-linux-${target.node}`), ["bin/node"]),
-    ...from(join(ROOT, "packaging"), ["cocoon-net.service", "cocoon-net-serve.service"]),
+    ...from(join(ROOT, "packaging"), [
+      "cocoon-net.service",
+      "cocoon-net-serve.service",
+      "libvirt-hook",
+    ]),
     ...from(dist, ["cocoon-net", ...commandFiles(target), ...shared]),
     ["cocoon-ipam", target.plugin()],
     ...shippedModuleFiles(target),

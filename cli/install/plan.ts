@@ -28,6 +28,7 @@ export interface InstallPlan {
 
 /** The man page and the completions. The .deb has them in /usr/share instead. */
 const SHARED_FILES = "share/{man,bash-completion,zsh,fish}/*/*";
+const LIBVIRT_HOOK = "libexec/cocoon-net-libvirt-hook";
 
 export async function planInstall(options: InstallOptions, config: Config): Promise<InstallPlan> {
   const from = resolve(options.from);
@@ -50,10 +51,14 @@ export async function planInstall(options: InstallOptions, config: Config): Prom
     { kind: "link", from: join(build.folder, launcher.to), to: command },
     ...(await planPlugins(from, config, build.folder)),
     ...units.map((name) =>
-      edited(copyOf(unitSource(from, name), unitPath(name)), (text) =>
+      edited(copyOf(packagedFile(from, `${name}.service`), unitPath(name)), (text) =>
         adaptUnit(name, text, paths),
       ),
     ),
+    // An earlier release has the hook only among its documents.
+    ...[packagedFile(from, "libvirt-hook")]
+      .filter((hook) => existsSync(hook))
+      .map((hook) => ({ ...copyOf(hook, join(prefix, LIBVIRT_HOOK)), mode: 0o755 })),
     ...globSync(SHARED_FILES, { cwd: from }).map((name) =>
       copyOf(join(from, name), join(prefix, name)),
     ),
@@ -99,8 +104,7 @@ const edited = (copy: Copy, edit: (text: string) => string): Copy => ({
   content: Buffer.from(edit(copy.content.toString())),
 });
 
-function unitSource(from: string, name: string): string {
-  const file = `${name}.service`;
+function packagedFile(from: string, file: string): string {
   const places = [from, join(from, "../packaging"), "/usr/lib/cocoon-net"];
   return join(places.find((place) => existsSync(join(place, file))) ?? from, file);
 }

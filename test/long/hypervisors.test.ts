@@ -30,8 +30,6 @@ beforeAll(async () => {
   const net = undo.use(await namespaces("node", "uplink"));
   await joinUplink(net.node, net.uplink, 1500);
   host = undo.use(await serviceHost(net.node, undo.use(await temporaryFolder()).path));
-  // Where the Debian package has its documents.
-  await sh("cp -r /usr/lib/cocoon-net/share/doc/cocoon-net /usr/share/doc/");
   await sh("cocoon-net adopt --platform local --subnet 10.94.0.0/24 --manage-iptables");
   const broker = undo.use(host.spawn(["cocoon-net", "daemon"]));
   await waitFor(() => broker.stderr().includes('"msg":"serving"'), { what: "the broker" });
