@@ -4,6 +4,7 @@ import { listFirst } from "#core/first-few.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { vmHosts } from "#core/ledger/vm-hosts.ts";
 import { MINUTE, type Millis } from "#core/time.ts";
+import { problemOf } from "#core/problems/table.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import { replacePublicFile } from "#state/public-file.ts";
@@ -30,19 +31,16 @@ export function createHostsFile({ folder, ledger, onCommit, health }: HostsFileO
     name: "hosts file",
     period: MINUTE,
     settle: SETTLE,
-    trouble: ({ message: why }) =>
-      health.warn(FILE, { what: `${path} is out of date`, why, next: "check the disk" }),
+    trouble: ({ message: why }) => health.warn(FILE, problemOf(FILE, { path, why })),
     recovered: () => health.clear(FILE),
     async look() {
-      const { entries, invalid, colliding } = vmHosts(ledger);
-      hasNames = entries.length + invalid.length + colliding.length > 0;
-      health.warn(NAMES, [
-        ...skipped(
-          invalid,
-          "a host name has only letters, digits, hyphens and dots, and is not a number or localhost",
-        ),
-        ...skipped(colliding, "several VMs have that name"),
-      ]);
+      const { entries, colliding } = vmHosts(ledger);
+      hasNames = entries.length + colliding.length > 0;
+      const names = listFirst(
+        colliding.map((name) => `"${name}"`),
+        SHOWN,
+      );
+      health.warn(NAMES, colliding.length === 0 ? [] : problemOf(NAMES, { names }));
       const text = HEADER + entries.map(({ ip, name }) => `${ip} ${name}\n`).join("");
       const found = await readBounded(path, MAX_BYTES).catch(() => undefined);
       if (text !== found) await replacePublicFile(path, text);
@@ -53,11 +51,4 @@ export function createHostsFile({ folder, ledger, onCommit, health }: HostsFileO
     if (hasNames || mayHaveNames) keeper.touch();
   });
   return keeper;
-}
-
-function skipped(names: readonly string[], why: string) {
-  if (names.length === 0) return [];
-  const listed = names.map((name) => JSON.stringify(name));
-  const what = `the hosts file leaves out ${listFirst(listed, SHOWN)}`;
-  return [{ what, why, next: "give the VM another name: cocoon-net vm set NAME --mac MAC" }];
 }

@@ -8,8 +8,7 @@ import { vmNameOf } from "./vm.ts";
 export interface VmHosts {
   /** Sorted by name. */
   readonly entries: readonly { readonly name: string; readonly ip: Ip }[];
-  readonly invalid: readonly string[];
-  /** Names that more than one VM has. DNS ignores letter case. */
+  /** Host names that more than one VM has. DNS ignores letter case. */
   readonly colliding: readonly string[];
 }
 
@@ -19,11 +18,24 @@ const isHostName = (name: string): boolean =>
   !/^([0-9.]+|localhost)$/i.test(name) &&
   name.split(".").every((label) => /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/i.test(label));
 
-/** The name that DHCP sends to the MAC: the operator's or Cocoon's, if it is a host name. */
+/** The name itself if it is a host name. Otherwise one label: `shop_db` becomes `shop-db`, and `7` becomes `vm-7`. */
+export function hostNameOf(name: string): string {
+  if (isHostName(name)) return name;
+  const label = name
+    .normalize("NFKD")
+    .replaceAll(/\p{M}/gu, "")
+    .replaceAll(/[^\x20-\x7e]/gu, (letter) => `-${letter.codePointAt(0)?.toString(16)}-`)
+    .replaceAll(/[^a-z0-9]+/gi, "-")
+    .replace(/^-/, "");
+  const cut = (text: string): string => text.slice(0, 63).replace(/-$/, "");
+  return isHostName(cut(label)) ? cut(label) : cut(`vm-${label}`);
+}
+
+/** The name that DHCP sends to the MAC: the operator's or Cocoon's. */
 export function trustedHostName(ledger: Ledger, mac: Mac): string | undefined {
   const lease = ledger.containersOfMac(mac)[0] ?? ledger.heldByGuest(mac)[0];
   const name = ledger.vms.ofMac(mac)?.name ?? (lease && vmNameOf(lease));
-  return name !== undefined && isHostName(name) ? name : undefined;
+  return name === undefined ? undefined : hostNameOf(name);
 }
 
 /** Reads only the named leases and the VM records. A host name that a guest sent is in neither. */
@@ -32,15 +44,20 @@ export function vmHosts(ledger: Ledger): VmHosts {
     ...ledger.names.named(),
     ...Array.from(ledger.vms.all(), (vm) => vm.name),
   ]);
-  const found = [...names]
-    .toSorted()
-    .flatMap((name) => addressesOf(ledger, name).map((ip) => ({ name, ip })));
+  const found = [...names].flatMap((given) =>
+    addressesOf(ledger, given).map((ip) => ({ given, name: hostNameOf(given), ip })),
+  );
   const groups = [...Map.groupBy(found, ({ name }) => name.toLowerCase())];
-  const valid = groups.filter(([name]) => isHostName(name));
+  // A derived name never displaces a VM that was given that name.
+  const owners = groups.map(([, group]) =>
+    group.length === 1 ? group : group.filter(({ given, name }) => given === name),
+  );
   return {
-    entries: valid.flatMap(([, group]) => (group.length === 1 ? group : [])),
-    invalid: groups.flatMap(([name, [first]]) => (isHostName(name) ? [] : (first?.name ?? []))),
-    colliding: valid.flatMap(([name, group]) => (group.length > 1 ? name : [])),
+    entries: owners
+      .flatMap((group) => (group.length === 1 ? group : []))
+      .map(({ name, ip }) => ({ name, ip }))
+      .toSorted((one, other) => (one.name < other.name ? -1 : 1)),
+    colliding: groups.flatMap(([name, group]) => (group.length > 1 ? name : [])).toSorted(),
   };
 }
 

@@ -250,7 +250,6 @@ test("a VM gets its trusted name, and dnsmasq resolves only such names", async (
   await node.cocoonNet("reserve", "--vm", "a b#", "--mac", mac(3));
   await cli(node, `leases --label ${liar.ip}=DB-1`);
   await reported(node, 'leaves out "db-1"');
-  await reported(node, 'leaves out "a b#"');
   await waitFor(async () => !(await lookUp("db-1")).includes(db.ip), { what: "the name to go" });
-  expect((await hosts()).trim().split("\n")).toHaveLength(1);
+  expect((await hosts()).trim().split("\n").slice(1)).toEqual([expect.stringMatching(/ a-b$/)]);
 });
