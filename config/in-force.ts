@@ -3,6 +3,8 @@
 import { parseIp } from "#core/address/address.ts";
 import { formatPrefix, parsePrefix } from "#core/address/prefix.ts";
 import { capabilitiesOf, isCloud } from "#core/platforms.ts";
+import { problemOf } from "#core/problems/table.ts";
+import type { Report } from "#core/problems/row.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
 import type { Config } from "./load.ts";
@@ -100,10 +102,8 @@ export function valueInWords(value: unknown): string {
 }
 
 /** A setting that is given and has no effect. */
-export interface IdleSetting {
+export interface IdleSetting extends Report {
   readonly key: string;
-  readonly why: string;
-  readonly next: string;
 }
 
 /** A setting, and the setting without which it does nothing. */
@@ -127,16 +127,16 @@ export function idleSettings(config: Config, pool: PoolFile | undefined): IdleSe
     const needed = NEEDS[name];
     if (needed !== undefined && !isOff(config[name]) && isOff(config[needed])) {
       const other = settings[needed].key;
-      return [{ key, why: `it needs ${other}`, next: `set ${other}, or remove ${key}` }];
+      return [{ key, ...problemOf("settings/needs", { key, other }) }];
     }
     const obstacle = isOff(config[name]) ? undefined : obstacleTo(name, config, pool);
     if (obstacle !== undefined)
-      return [{ key, why: obstacle, next: `remove ${key}, then systemctl reload cocoon-net` }];
+      return [{ key, ...problemOf("settings/unusable", { key, why: obstacle }) }];
     const recorded = pool === undefined ? undefined : RECORDED[name]?.(pool);
     if (pool === undefined || recorded === undefined || isSame(name, config, recorded, pool))
       return [];
     const why = `the ${config.sources[name]} says ${valueInWords(config[name])}, but the node was set up with ${valueInWords(recorded)}`;
-    return [{ key, why, next: `${commandFor(name, pool)}; or remove ${key}` }];
+    return [{ key, ...differing(name, pool, { key, why }) }];
   });
 }
 
@@ -178,14 +178,12 @@ function isSame(name: SettingName, config: Config, recorded: unknown, pool: Pool
   return (parseIp(String(given)) ?? (prefix && formatPrefix(prefix))) === recorded;
 }
 
-function commandFor(name: SettingName, pool: PoolFile): string {
+function differing(name: SettingName, pool: PoolFile, facts: { key: string; why: string }): Report {
   const isAdopted = (provisioningOf(pool)?.state ?? "adopted") === "adopted";
-  const setUp = isAdopted && name !== "movable" ? "cocoon-net adopt" : "cocoon-net init";
-  if (name === "makeDefault") return "run cocoon-net conflist --write --make-default";
-  if (name === "manageIptables" && !isAdopted) return "set skip-iptables: true instead";
+  const setUp = isAdopted && name !== "movable" ? "adopt" : "init";
+  if (name === "makeDefault") return problemOf("settings/default", facts);
+  if (name === "manageIptables" && !isAdopted) return problemOf("settings/iptables", facts);
   const isFixed =
     ["platform", "subnet", "movable"].includes(name) || (name === "nodeName" && !isAdopted);
-  return isFixed
-    ? `run cocoon-net teardown, then ${setUp}`
-    : `run ${setUp}, then systemctl restart cocoon-net`;
+  return problemOf(isFixed ? "settings/fixed" : "settings/set-up", { ...facts, setUp });
 }

@@ -18,6 +18,9 @@ const followed = new Set(
 const NEEDS_THE_MACHINE = /^(modprobe|apt-get install|systemctl restart \{unit\})( |$)/;
 /** Rows whose call sites still have the old form. */
 const NOT_YET_STAGED: readonly string[] = [
+  "duplicate-address",
+  "settings/fixed",
+  "settings/set-up",
   "found",
   "strangers",
   "import",

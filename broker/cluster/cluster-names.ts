@@ -4,6 +4,7 @@ import type { Ip } from "#core/address/address.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { BrokerError } from "#core/errors.ts";
 import { SECOND } from "#core/time.ts";
+import { problemOf } from "#core/problems/table.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
@@ -86,11 +87,7 @@ export function keepClusterNames(options: NamesOptions): ClusterNames {
       const { entry, at } = await findName(joined.central, name);
       if (at === undefined) await writeName(joined, { name, ip }, entry);
       else if (at.ip !== ip)
-        conflicts.push({
-          what: `VM ${name} has two reservations in the cluster`,
-          why: `this node reserves ${ip}, and ${at.node} reserves ${at.ip}`,
-          next: "on one of the two nodes, run cocoon-net reserve --remove with its address",
-        });
+        conflicts.push(problemOf(ABOUT, { name, ip, node: at.node, other: at.ip }));
     }
     options.health.warn(ABOUT, conflicts.slice(0, MAX_REPORTS));
   }

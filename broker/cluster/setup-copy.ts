@@ -3,6 +3,8 @@
 import type { Ledger } from "#core/ledger/ledger.ts";
 import type { Change } from "#core/ledger/record.ts";
 import { MINUTE, SECOND } from "#core/time.ts";
+import { problemOf } from "#core/problems/table.ts";
+import { RETRIES } from "#core/problems/row.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import { setupChanges, setupText } from "#cluster/takeover/stored-setup.ts";
 import type { Config } from "#config/load.ts";
@@ -39,11 +41,7 @@ export function copySetup({ served, services, health }: SetupSource, storeLink: 
     trouble({ code, message, hint }) {
       if (code === "store-unavailable" || code === "outcome-unknown" || code === "stale-call")
         return;
-      health.warn(ABOUT, {
-        what: "a replacement of this node would lack its newest settings and reservations",
-        why: message,
-        next: hint || "cocoon-net store check",
-      });
+      health.warn(ABOUT, problemOf(ABOUT, { why: message, hint: hint || RETRIES }));
     },
     recovered: () => health.clear(ABOUT),
     async keys({ central, member }) {

@@ -2,6 +2,7 @@
 
 import type { Ip, Mac } from "#core/address/address.ts";
 import { type Millis, SECOND } from "#core/time.ts";
+import { problemOf } from "#core/problems/table.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import type { ProblemReport } from "#broker/telemetry/health.ts";
 import { readAddress } from "#cluster/records.ts";
@@ -89,9 +90,7 @@ export function watchStrandedVms(options: StrandedOptions): StrandedVms {
         : "and follow is off on this node";
     const first = isAlive ? "" : `start the broker on ${old}; then, `;
     return {
-      what: `VM ${name ?? mac} on port ${port} has no network`,
-      why: `its address ${ip} is still on ${old}, ${cause}`,
-      next: `${first}if the VM no longer runs on ${old}: cocoon-net move ${ip} --to ${node}`,
+      ...problemOf("follow/stranded", { vm: name ?? mac, port, ip, old, cause, first, node }),
       ip,
       mac,
       port,

@@ -1,20 +1,25 @@
 // Reports dropped frames and ports that left the bridge: as an event, and as a problem for `status` and `doctor` while it lasts.
 
 import type { Ip, Mac } from "#core/address/address.ts";
-import { isOfPool } from "#core/space/pool.ts";
-import { containsIp } from "#core/address/prefix.ts";
+import { type NodeSite, siteOfPool } from "#core/address/node-site.ts";
 import { BoundedMap } from "#core/bounded-map.ts";
 import type { BusinessEvent, PortDropReason } from "#core/events.ts";
-import { MINUTE, type Millis } from "#core/time.ts";
+import { MINUTE, type Millis, SECOND } from "#core/time.ts";
+import { problemOf } from "#core/problems/table.ts";
+import type { Report } from "#core/problems/row.ts";
+import { asError } from "#core/errors.ts";
 import type { Bridge } from "#broker/bridge/bridge.ts";
 import { TokenBuckets } from "#broker/dhcp/token-buckets.ts";
 import type { ProblemReport } from "#broker/telemetry/health.ts";
+import { sourceProblem } from "./source-problems.ts";
 
 /** One event a minute for each port and cause. */
 const EVENTS = { burst: 1, perSecond: 1 / 60, keys: 4_096 };
 /** A drop is listed for this long after it last happened. A VM that is cut off may give up sending, so its drop stays longer. */
 const LISTED_FOR = { working: MINUTE, cutOff: 5 * MINUTE };
 const LISTED_LIMIT = 64;
+/** The host's networks are read at most this often. */
+const SITE_LIFETIME = 10 * SECOND;
 /** A clone causes these until it has left the MAC and the address of its snapshot. */
 const OF_CLONES: ReadonlySet<string> = new Set(["mac-in-use", "mac-known", "address"]);
 
@@ -37,8 +42,8 @@ export interface PortProblemsOptions {
   readonly emit: (event: BusinessEvent) => void;
 }
 
-type Explanation = Pick<ProblemReport, "why" | "next">;
-interface Listed extends Explanation, Pick<Drop, "port" | "mac" | "ip"> {
+interface Listed extends Pick<Drop, "port" | "mac" | "ip"> {
+  readonly report: () => Report;
   readonly at: Millis;
   readonly cause: string;
   /** The port's epoch at the time. */
@@ -51,6 +56,10 @@ export class PortProblems {
   readonly #dailyEvents = new TokenBuckets({ ...EVENTS, perSecond: 1 / 86_400 });
   readonly #drops = new BoundedMap<string, Listed>(LISTED_LIMIT);
   readonly #detached = new Map<number, ProblemReport>();
+  #site: NodeSite | undefined;
+  #reading: { readonly at: Millis; readonly done: Promise<unknown> } | undefined;
+  /** The networks that no VM may send from. Only the pool is known until the node is set up. */
+  readSite: (() => Promise<NodeSite>) | undefined;
 
   constructor(options: PortProblemsOptions) {
     this.#options = options;
@@ -58,28 +67,40 @@ export class PortProblems {
 
   dropped(drop: Drop): void {
     const { port, mac, reason, ip } = drop;
-    const explanation = this.#explain(drop);
+    const first = this.#explain(drop);
+    // The remedy for an address depends on the VM's record, which may change while the drop is listed.
+    const report = reason === "address" ? () => this.#explain(drop) : () => first;
     // Healthy VMs send LLDP all day, and a NAT inside a VM lets late segments of closed connections out unchanged.
     const isHarmless = reason === "protocol" || (drop.isLeftover === true && this.#works(port));
-    if (!isHarmless) this.#list(reason, { port, mac, ip, ...explanation });
-    const event = {
-      event: "port.dropped",
-      port: this.#name(port),
-      mac,
-      reason,
-      ...explanation,
-    } as const;
-    this.#emit(isHarmless ? "harmless" : reason, ip === undefined ? event : { ...event, ip });
+    if (!isHarmless) this.#list(reason, { port, mac, ip, report });
+    const emit = (): void => {
+      const { why, next } = report();
+      const event = {
+        event: "port.dropped",
+        port: this.#name(port),
+        mac,
+        reason,
+        why,
+        next,
+      } as const;
+      this.#emit(isHarmless ? "harmless" : reason, ip === undefined ? event : { ...event, ip });
+    };
+    const reading = reason === "address" ? this.#refreshSite() : undefined;
+    if (reading === undefined) emit();
+    else void reading.then(emit);
+  }
+
+  /** After a failed read, the last site stays. */
+  #refreshSite(): Promise<unknown> | undefined {
+    const at = this.#options.now();
+    if (this.readSite !== undefined && at - (this.#reading?.at ?? -Infinity) > SITE_LIFETIME)
+      this.#reading = { at, done: this.readSite().then((site) => (this.#site = site), asError) };
+    return this.#reading?.done;
   }
 
   limited(port: number, mac: Mac, limit: number, named: { readonly name?: string } = {}): void {
-    const why = `the port has taken ${limit} addresses, and ${mac} asks for one more`;
-    this.#list("limit", {
-      port,
-      mac,
-      why,
-      next: "raise dhcp.leasesPerPort if this port should serve more MACs",
-    });
+    const report = problemOf("dropped frames/limit", { port: this.#name(port), mac, limit });
+    this.#list("limit", { port, mac, report: () => report });
     this.#emit("limit", { event: "dhcp.limited", mac, port: this.#name(port), limit, ...named });
   }
 
@@ -88,13 +109,8 @@ export class PortProblems {
   }
 
   flooding(port: number, mac: Mac): void {
-    const why = "the port sends more DHCP requests than its share";
-    this.#list("flood", {
-      port,
-      mac,
-      why,
-      next: "fix the VM's DHCP client, or raise dhcp.leasesPerPort",
-    });
+    const report = problemOf("dropped frames/flood", { port: this.#name(port) });
+    this.#list("flood", { port, mac, report: () => report });
   }
 
   /** The MAC got an ACK on the port, perhaps as a clone's new MAC. A drop that goes on is listed again. */
@@ -115,21 +131,21 @@ export class PortProblems {
     if (this.#detached.has(index)) return;
     const bridge = this.#options.bridge.options.name;
     const port = this.#name(index);
-    const why = `another program took the port off ${bridge}, or deleted the bridge`;
-    const next = `ip link set ${quoted(port)} master ${quoted(bridge)}`;
-    const what = `the VM ${mac} on port ${port} has no network`;
-    this.#detached.set(index, { what, why, next, port, mac, severity: "problem" });
+    const report = problemOf("detached ports", { mac, port, bridge });
+    const { why, next } = report;
+    this.#detached.set(index, { ...report, port, mac });
     this.#emit("detached", { event: "port.detached", port, mac, why, next });
   }
 
   drops(): readonly ProblemReport[] {
     return [...this.#drops.values()]
       .filter((drop) => this.#stillHarms(drop))
-      .map(({ port: index, mac, ip, why, next }) => {
-        const port = this.#name(index);
-        const what = `frames from port ${port} are dropped`;
-        return { mac, why, next, what, port, ...(ip === undefined ? {} : { ip }) };
-      });
+      .map(({ port, mac, ip, report }) => ({
+        ...report(),
+        mac,
+        port: this.#name(port),
+        ...(ip === undefined ? {} : { ip }),
+      }));
   }
 
   detachedPorts(): readonly ProblemReport[] {
@@ -141,74 +157,18 @@ export class PortProblems {
     return this.#drops.values().find((drop) => drop.mac === mac)?.port;
   }
 
-  #explain({ mac, ip, lessee, reason, number = 0 }: Drop): Explanation {
-    switch (reason) {
-      case "mac-in-use": {
-        const holder = this.#options.bridge.table.holder(mac);
-        const where =
-          holder === undefined ? this.#options.bridge.options.name : `port ${this.#name(holder)}`;
-        return { why: `the MAC ${mac} is in use on ${where}`, next: "give each VM its own MAC" };
-      }
-      case "mac-known":
-        return {
-          why: `${mac} has the address of an absent VM, and is not the first MAC on this port`,
-          next: `restart the VM with that MAC, or release the address; cocoon-net why ${mac} shows it`,
-        };
-      case "pool-reserve":
-        return {
-          why: `${mac} is an additional MAC of the port, and the rest of the pool is kept for new VMs`,
-          next: "release unused leases or enlarge the pool",
-        };
-      case "address":
-        if (lessee !== undefined)
-          return {
-            why: `${mac} sends from ${ip}, which is leased to ${lessee}`,
-            next: `if one VM has both MACs: cocoon-net vm set NAME --mac ${lessee},${mac}; otherwise restart its DHCP client`,
-          };
-        return {
-          why: `${mac} sends from ${ip}, which is not leased to it`,
-          next: this.#remedyFor(mac, ip),
-        };
-      case "vlan":
-        return {
-          why: `${mac} sends in VLAN ${number}, and only untagged frames pass`,
-          next: "remove the VLAN from the VM's interface",
-        };
-      case "protocol":
-        return {
-          why: `${mac} sends EtherType 0x${number.toString(16)}, and only IPv4, ARP and IPv6 pass`,
-          next: "ignore this if the VM works; otherwise tunnel that protocol through IP",
-        };
-      default:
-        return reason satisfies never;
+  #explain({ mac, ip, lessee, reason, number = 0, ...drop }: Drop): Report {
+    const { bridge } = this.#options;
+    const facts = { port: this.#name(drop.port), mac, number, type: number.toString(16) };
+    if (reason === "mac-in-use") {
+      const holder = bridge.table.holder(mac);
+      const where = holder === undefined ? bridge.options.name : `port ${this.#name(holder)}`;
+      return problemOf("dropped frames/mac-in-use", { ...facts, where });
     }
-  }
-
-  /** The command that lets this VM alone use the address. */
-  #remedyFor(mac: Mac, ip: Ip | undefined): string {
-    const { leases, options } = this.#options.bridge;
-    const mayHaveMoved =
-      ip !== undefined && leases.of(mac).length === 0 && !isOfPool(options.pool, ip);
-    const move = `if the VM came from another node of a cluster: cocoon-net move ${ip} --to THIS-NODE; otherwise `;
-    return `${mayHaveMoved ? move : ""}${this.#allowance(mac, ip)}`;
-  }
-
-  #allowance(mac: Mac, ip: Ip | undefined): string {
-    const { leases, options } = this.#options.bridge;
-    const name = options.ledger.vms.ofMac(mac)?.name;
-    const record = `cocoon-net vm set ${name === undefined ? `NAME --mac ${mac}` : quoted(name)}`;
-    if (ip === undefined || !options.pool.sets.flat().some(({ subnet }) => containsIp(subnet, ip)))
-      return `let the VM get its address by DHCP; if it routes for others: ${record} --source ${ip}/32, or their whole prefix`;
-    const { members } = options.ledger.reservations.at(ip) ?? {};
-    // A reservation replaces the members, so the command repeats them.
-    if (members !== undefined) {
-      const all = [...new Set([...members, name ?? "NAME"])].map((one) => `--vm ${quoted(one)}`);
-      return `${ip} floats between ${members.join(", ")}; to add this VM: ${name === undefined ? `${record} && ` : ""}cocoon-net reserve ${ip} --floating ${all.join(" ")}`;
-    }
-    if (leases.of(mac).length === 0)
-      return `let the VM use DHCP, or reserve its static address: cocoon-net reserve ${ip} --mac ${mac}`;
-    const reserve = `cocoon-net reserve ${ip} --floating --vm ${name === undefined ? "NAME" : quoted(name)}`;
-    return `allow a second or shared address: ${name === undefined ? `${record} && ` : ""}${reserve}`;
+    if (reason !== "address") return problemOf(`dropped frames/${reason}`, facts);
+    if (ip === undefined) return problemOf("dropped frames/protocol", facts);
+    const site = this.#site ?? siteOfPool(bridge.options.pool);
+    return sourceProblem(bridge, site, { ...facts, ip, lessee });
   }
 
   /** Whether a MAC on the port has an address. */
@@ -262,7 +222,3 @@ export class PortProblems {
     return this.#options.bridge.links.get(port ?? 0)?.name ?? "unknown";
   }
 }
-
-/** An interface name may hold characters that a shell interprets. */
-const quoted = (name: string): string =>
-  /^[\w.-]+$/.test(name) ? name : `'${name.replaceAll("'", String.raw`'\''`)}'`;

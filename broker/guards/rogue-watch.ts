@@ -4,6 +4,7 @@ import type { Mac } from "#core/address/address.ts";
 import type { BusinessEvent } from "#core/events.ts";
 import type { Clock } from "#core/ports.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
+import { problemOf } from "#core/problems/table.ts";
 import { type OtherServer, otherServer, probe } from "#broker/dhcp/rogue.ts";
 import type { ReplyTap } from "#broker/dhcp/socket-port.ts";
 import type { Health, ProblemReport } from "#broker/telemetry/health.ts";
@@ -112,9 +113,7 @@ export function rogueWatchOf(options: {
 }
 
 const describeRogue = ({ mac, server, port }: RogueServer): ProblemReport => ({
-  what: `another DHCP server answers on the bridge: ${server} (${mac}, port ${port})`,
-  why: "VMs may get addresses from it that are not routed",
-  next: "stop that server, or take its port off the bridge",
+  ...problemOf("other DHCP servers", { server, mac, port }),
   port,
   mac,
 });

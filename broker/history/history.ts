@@ -11,6 +11,7 @@ import type { Lease } from "#core/ledger/lease.ts";
 import type { Change } from "#core/ledger/record.ts";
 import { oneAtATime } from "#core/one-at-a-time.ts";
 import { DAY, HOUR, MINUTE, type Millis, SECOND } from "#core/time.ts";
+import { problemOf } from "#core/problems/table.ts";
 import type { Config } from "#config/load.ts";
 import { type PortOf, type StateOf, nameOf, poolView } from "#broker/api/views.ts";
 import { createKeeper } from "#broker/keeper.ts";
@@ -194,13 +195,7 @@ export function openHistory(options: HistoryOptions): History {
     use: () => [...(samples ?? []), sample()],
     forecast: () => forecast(samples ?? [], sample()),
     problem: () =>
-      clock.now() - loss.at > LOSS_SHOWN
-        ? undefined
-        : {
-            what: "History entries were lost; leases are not affected",
-            why: loss.reason,
-            next: `check the disk: df -h ${folder}`,
-          },
+      clock.now() - loss.at > LOSS_SHOWN ? undefined : problemOf("history", { why: loss.reason }),
     [Symbol.asyncDispose]: flushAll,
   };
 }

@@ -5,6 +5,7 @@ import type { Ip } from "#core/address/address.ts";
 import { decideForeignPods } from "#core/decide/adopt-found.ts";
 import { isFloating } from "#core/ledger/static-lease.ts";
 import { SECOND } from "#core/time.ts";
+import { problemOf } from "#core/problems/table.ts";
 import type { Bridge } from "#broker/bridge/bridge.ts";
 import type { PortGuards } from "#broker/guards/port-guards.ts";
 import { createKeeper } from "#broker/keeper.ts";
@@ -112,12 +113,8 @@ function duplicatesOn({ options: { ledger }, links, table }: Bridge): readonly P
     const leasedOn = lessee && links.get(table.presentOn(lessee) ?? 0)?.name;
     if (leasedOn !== undefined && !users.flat().includes(leasedOn)) users.unshift([leasedOn]);
     if (users.length < 2) continue;
-    reports.push({
-      severity: "problem",
-      what: `Several ports use ${ip}`,
-      why: `the ports ${users.map(([port]) => port).join(" and ")} have this address`,
-      next: `restart the pod or VM that did not get it from cocoon-net; cocoon-net why ${ip} names the one that did`,
-    });
+    const ports = users.map(([port]) => port).join(" and ");
+    reports.push(problemOf("duplicate-address", { ip, ports }));
     if (reports.length === SHOWN) break;
   }
   return reports;

@@ -4,24 +4,16 @@ import { NODE_TABLES, type NodeRules } from "./machine.ts";
 
 /** A program by its name, or a container for which a CNI plugin wrote rules. */
 export type RuleOwner =
-  | { readonly program: string; readonly remedy: string }
+  | { readonly program: string }
   /** `unseen`: it started too shortly before the flush, so whether it had rules is unknown. */
   | { readonly containerId: string; readonly unseen?: true };
 
 const PROGRAMS = [
-  { jump: /-j DOCKER/, program: "Docker", remedy: "systemctl restart docker" },
-  { jump: /-j ufw-/, program: "ufw", remedy: "ufw disable && ufw enable" },
-  { jump: /-j LIBVIRT_/, program: "libvirt", remedy: "systemctl restart libvirtd" },
-  {
-    jump: /-j KUBE-(SERVICES|FORWARD)/,
-    program: "kube-proxy",
-    remedy: "restart kube-proxy if the rules are not back in two minutes",
-  },
-  {
-    jump: /-j CNI-FORWARD/,
-    program: "the CNI plugin firewall",
-    remedy: "recreate the containers that use it",
-  },
+  { jump: /-j DOCKER/, program: "Docker" },
+  { jump: /-j ufw-/, program: "ufw" },
+  { jump: /-j LIBVIRT_/, program: "libvirt" },
+  { jump: /-j KUBE-(SERVICES|FORWARD)/, program: "kube-proxy" },
+  { jump: /-j CNI-FORWARD/, program: "the CNI plugin firewall" },
 ] as const;
 /** Programs are recognised by their jumps in these chains. */
 const BUILT_IN = /^-A (PREROUTING|INPUT|FORWARD|OUTPUT|POSTROUTING) /;

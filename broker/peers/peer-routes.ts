@@ -12,6 +12,7 @@ import {
 } from "#core/cluster/peer-routes.ts";
 import { BrokerError, asError } from "#core/errors.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
+import { problemOf } from "#core/problems/table.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import type { Task } from "#broker/task.ts";
 import type { Health } from "#broker/telemetry/health.ts";
@@ -78,11 +79,10 @@ export async function openPeerRoutes(
 ): Promise<PeerRoutes> {
   const { port, path, health } = options;
   const fileTrouble = (verb: string, thrown: unknown): void =>
-    health.warn(FILE, {
-      what: "the routes to other nodes may not survive a reboot during an outage",
-      why: `cannot ${verb} ${path}: ${asError(thrown).message.slice(0, 200)}`,
-      next: "check the disk; the broker writes the file again by itself",
-    });
+    health.warn(
+      FILE,
+      problemOf(FILE, { why: `cannot ${verb} ${path}: ${asError(thrown).message.slice(0, 200)}` }),
+    );
   /** The file's text; empty for a damaged file, whose routes stay until a list arrives. */
   let stored: string | undefined;
   let list = await readPeerFile(path).catch((thrown: unknown) => {
@@ -133,13 +133,7 @@ export async function openPeerRoutes(
     first: PERIOD,
     period: PERIOD,
     look,
-    trouble: ({ message }) =>
-      health.warn(FAILED, {
-        what: "routes to other nodes are missing",
-        why: message,
-        next: "check the link to the other nodes with ip address; the broker keeps trying",
-        severity: "problem",
-      }),
+    trouble: ({ message }) => health.warn(FAILED, problemOf(FAILED, { why: message })),
     recovered: () => health.clear(FAILED),
   });
   const [onHostChange, onList] = [throttled(keeper), throttled(keeper)];

@@ -28,6 +28,7 @@ import type { Health } from "#broker/telemetry/health.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import { type ReportTrouble, whileItLasts } from "#broker/problems.ts";
 import { MINUTE, SECOND } from "#core/time.ts";
+import { problemOf } from "#core/problems/table.ts";
 import type { BridgeMtu } from "./bridge-mtu.ts";
 
 /** Between two looks where nobody tells of changes: drift is repaired within 15 s. */
@@ -91,11 +92,7 @@ export function createConflists(options: ConflistsOptions): Keeper {
   async function writeForGuests(folder: string, runtimeFolder: string): Promise<void> {
     const hasPods = config.vmsOnly || hasKubelet();
     if (hasPods && folder === runtimeFolder && wouldGuestsBeDefault(await listNetworks(folder)))
-      return health.warn(ABOUT_GUESTS, {
-        what: "The VMs' conflist is not kept up to date",
-        why: `it would be the first network in ${folder}, and pods would get no address`,
-        next: "wait for the pods' network to be installed, or give its file a name that sorts before 30-",
-      });
+      return health.warn(ABOUT_GUESTS, problemOf("guest conflist/first", { folder }));
     const threatened = await threatenedDefault(folder);
     if (threatened !== undefined) return health.warn(ABOUT_GUESTS, withheldInWords(threatened));
     health.clear(ABOUT_GUESTS);
@@ -109,11 +106,7 @@ export function createConflists(options: ConflistsOptions): Keeper {
     const { fileName } = containerNetwork;
     if (defaultNetwork(await listNetworks(folder))?.fileName !== fileName)
       return health.clear(ABOUT);
-    health.warn(ABOUT, {
-      what: "The setting vms-only has no effect",
-      why: `${fileName} is still the first network in ${folder}`,
-      next: "install the pods' network, and then remove that file",
-    });
+    health.warn(ABOUT, problemOf("default network/vms-only", { file: fileName, folder }));
   }
 
   /** Such a network does not know our leases, so it can give a pod an address that is in use. */
@@ -121,11 +114,14 @@ export function createConflists(options: ConflistsOptions): Keeper {
     const files = await listNetworks(folder);
     const rival = files.find(({ foreignBridge }) => foreignBridge === config.bridge);
     if (rival === undefined) return health.clear("other-allocator");
+    const facts = {
+      network: rival.network ?? "",
+      bridge: config.bridge,
+      file: `${folder}/${rival.fileName}`,
+    };
     health.warn("other-allocator", {
+      ...problemOf("other-allocator", facts),
       severity: rival === defaultNetwork(files) ? "problem" : "warning",
-      what: `Another allocator gives out addresses on ${config.bridge}`,
-      why: `the network ${rival.network} in ${folder}/${rival.fileName} does not know the broker's leases`,
-      next: "stop the program that installs that file, and then remove the file",
     });
   }
 

@@ -4,6 +4,7 @@ import type { Ip } from "#core/address/address.ts";
 import { formatPrefix } from "#core/address/prefix.ts";
 import { HOST_RESOLVERS } from "#core/dhcp-values.ts";
 import { SECOND } from "#core/time.ts";
+import { problemOf } from "#core/problems/table.ts";
 import { isOnLink } from "#broker/dhcp/classless-routes.ts";
 import type { DhcpSettings } from "#broker/dhcp/settings.ts";
 import type { Health, ProblemReport } from "#broker/telemetry/health.ts";
@@ -55,7 +56,7 @@ export function followDhcpSettings(options: DhcpSettingsOptions): FollowedDhcpSe
   update(false);
   for (const source of [mtu, served]) source.onChange(() => update(true));
   health.warn("dhcp settings", () => [
-    ...(usesHost() && resolvers.length === 0 ? [NO_RESOLVER] : []),
+    ...(usesHost() && resolvers.length === 0 ? [problemOf("dhcp settings/no-resolver")] : []),
     ...(served.config.dhcpRoutes.length > 0 ? unsentRoutes(current()) : []),
   ]);
   return {
@@ -65,19 +66,14 @@ export function followDhcpSettings(options: DhcpSettingsOptions): FollowedDhcpSe
   };
 }
 
-const NO_RESOLVER: ProblemReport = {
-  what: "VMs get no DNS server of the host",
-  why: "dns is host, but neither /etc/resolv.conf nor systemd-resolved nor NetworkManager lists an IPv4 server beyond loopback",
-  next: "set dns to the servers' addresses, then run systemctl reload cocoon-net",
-};
-
 const unsentRoutes = (settings: DhcpSettings): ProblemReport[] =>
   settings.routes
     .filter(
       (route) => ![settings, ...settings.others].some(({ subnet }) => isOnLink(route, subnet)),
     )
-    .map(({ destination, router }) => ({
-      what: `VMs get no route to ${formatPrefix(destination)}`,
-      why: `its router ${router} is in none of this node's subnets`,
-      next: "correct dhcp.routes, then run systemctl reload cocoon-net",
-    }));
+    .map(({ destination, router }) =>
+      problemOf("dhcp settings/route", {
+        destination: formatPrefix(destination),
+        router: router ?? "",
+      }),
+    );

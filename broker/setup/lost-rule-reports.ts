@@ -2,28 +2,28 @@
 
 import { listFirst } from "#core/first-few.ts";
 import type { Lease } from "#core/ledger/lease.ts";
+import { problemOf } from "#core/problems/table.ts";
 import type { RuleOwner } from "#broker/node/lost-rules.ts";
 import type { ProblemReport } from "#broker/telemetry/health.ts";
 
 /** Containers that one report names at most. */
 const SHOWN = 16;
-const WHY = "the firewall was flushed, and the broker restores only its own rules";
+
+function programReport(program: string): ProblemReport {
+  if (program === "ufw" || program === "kube-proxy") return problemOf(`lost rules/${program}`);
+  const unit = { Docker: "docker", libvirt: "libvirtd" }[program];
+  return unit === undefined
+    ? problemOf("lost rules/plugin", { program })
+    : problemOf("lost rules/service", { program, unit });
+}
 
 /** A container is reported for as long as it has a lease. */
 export function lostRuleReports(
   owners: readonly RuleOwner[],
   leases: () => Iterable<Lease>,
 ): readonly ProblemReport[] {
-  const programs = owners.flatMap((owner): readonly ProblemReport[] =>
-    "program" in owner
-      ? [
-          {
-            what: `${owner.program} lost its iptables rules`,
-            why: WHY,
-            next: `${owner.remedy}; if it is no longer in use, restart the broker`,
-          },
-        ]
-      : [],
+  const reports = owners.flatMap((owner) =>
+    "program" in owner ? programReport(owner.program) : [],
   );
   const containers = owners.filter((owner) => "containerId" in owner);
   const seen = namesOf(
@@ -34,20 +34,8 @@ export function lostRuleReports(
     containers.filter((owner) => owner.unseen),
     leases,
   );
-  const reports = [...programs];
-  if (seen !== undefined)
-    reports.push({
-      severity: "problem",
-      what: `the host ports and other CNI rules (portmap) of ${seen} are lost`,
-      why: WHY,
-      next: "recreate these containers",
-    });
-  if (unseen !== undefined)
-    reports.push({
-      what: `${unseen} may have lost host ports (portmap)`,
-      why: "legacy iptables was flushed seconds after these containers started",
-      next: "recreate those that have host ports; restart the broker to clear this warning",
-    });
+  if (seen !== undefined) reports.push(problemOf("lost rules/containers", { names: seen }));
+  if (unseen !== undefined) reports.push(problemOf("lost rules/unseen", { names: unseen }));
   return reports;
 }
 

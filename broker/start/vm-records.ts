@@ -18,7 +18,11 @@ import type { Task } from "#broker/task.ts";
 import type { Network } from "./network.ts";
 import type { Host } from "./open.ts";
 
-export function followVmRecords(host: Host, gate: Gate, network: Network): readonly Task[] {
+export function followVmRecords(
+  host: Host,
+  gate: Gate & { readonly membership: ClusterPart | undefined },
+  network: Network,
+): readonly Task[] {
   const { config, services, served, health } = host;
   const statics = createStaticAddresses({
     ...host,
@@ -32,7 +36,9 @@ export function followVmRecords(host: Host, gate: Gate, network: Network): reado
   services.onCommit((changes) => {
     if (changes.some(concernsVmRecord)) statics.touch();
   });
-  const { grants } = services.guards;
+  const { grants, problems } = services.guards;
+  const site = siteOf({ ...host, ...network }, gate.membership);
+  problems.readSite = () => site("cluster").catch(() => site());
   served.onChange(() => services.guards.setRoutes(served.config.dhcpRoutes));
   const routes = openSourceRoutes(host.netlink, config.bridge);
   const routers = createRouterVms({ ...host, bridge: services.bridge, grants, routes });

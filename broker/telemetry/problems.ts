@@ -3,11 +3,10 @@
 import type { ClusterStatus, PoolStatus } from "#api/contract.ts";
 import type { Forecast, Problem } from "#api/problems.ts";
 import { rewriteCommands } from "#core/problems/row.ts";
-import { type Label, codeOf, explain, problemOf } from "#core/problems/table.ts";
+import { type Label, PROBLEMS, codeOf, explain, problemOf } from "#core/problems/table.ts";
 import { DAY, type Millis } from "#core/time.ts";
 import { withHostHints } from "#service/host-hints.ts";
 import type { Health, ProblemReport } from "./health.ts";
-import { POOL_WAS_FULL } from "./refusals.ts";
 
 const MEBIBYTE = 2 ** 20;
 /** The history stops here too. */
@@ -51,14 +50,12 @@ export function listProblems(sources: ProblemSources): Problem[] {
   if (cluster !== undefined && cluster.lag > MAX_LAG)
     add("store-behind", problemOf("store-behind", cluster));
   for (const { label, report } of health.reports()) add(label, report);
-  for (const why of sources.changed) {
-    const key = why.includes("; reload the") ? "pool.json/reload" : "pool.json/restart";
-    add("pool.json", problemOf(key, { why }));
-  }
+  for (const why of sources.changed) add("pool.json", problemOf(poolFileKey(why), { why }));
   if (sources.history !== undefined) add("history", sources.history);
   const rank = ({ severity }: Problem): number => (severity === "problem" ? 0 : 1);
+  // This cause is gone as soon as the pool has a free address.
   const refused = sources.refused.filter(
-    ({ why }) => why !== POOL_WAS_FULL || sources.pool.free === 0,
+    ({ why }) => why !== PROBLEMS["client-refused/node-pool"].why || sources.pool.free === 0,
   );
   return [...problems, ...refused]
     .map((problem) => ({
@@ -68,6 +65,12 @@ export function listProblems(sources: ProblemSources): Problem[] {
       commands: rewriteCommands(problem.commands ?? [], withHostHints),
     }))
     .sort((one, other) => rank(one) - rank(other));
+}
+
+/** A restart would fail on a file that is gone or invalid. */
+function poolFileKey(difference: string) {
+  if (difference.includes("; reload the broker")) return "pool.json/reload";
+  return difference.includes("; restart the broker") ? "pool.json/restart" : "pool.json/unreadable";
 }
 
 function poolProblems({

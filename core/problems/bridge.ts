@@ -3,18 +3,30 @@
 import { RESTART, RETRIES, type Rows } from "./row.ts";
 
 const MAKE_DEFAULT = "cocoon-net conflist --make-default";
-const QUARANTINED = "cocoon-net leases --state quarantined";
 
 export const BRIDGE_PROBLEMS = {
   found: { what: "Addresses are in use by unknown holders", run: "cocoon-net leases unknown" },
-  strangers: { what: "Another program uses addresses of the pool", run: QUARANTINED },
-  import: { what: "The lease file contradicted the ledger", run: QUARANTINED },
+  strangers: {
+    what: "Another program uses addresses of the pool",
+    run: "cocoon-net leases --state quarantined",
+  },
+  import: {
+    what: "The lease file contradicted the ledger",
+    advice: "check the holders of those addresses; to clear this warning",
+    run: RESTART,
+  },
   "leases.json": { what: "The lease file has invalid entries", run: "cocoon-net fsck --repair" },
   "go-leases": {
     what: "The Go version's lease file cannot be imported",
     advice: "correct or remove that file, and restart the broker",
   },
-  "duplicate-address": { severity: "problem", what: "{what}", advice: "{advice}" },
+  "duplicate-address": {
+    severity: "problem",
+    what: "Several ports use {ip}",
+    why: "the ports {ports} have this address",
+    advice: "restart the pod or VM that did not get it from the broker; to see the one that did",
+    run: "cocoon-net why {ip}",
+  },
   "other-allocator": {
     what: "Another allocator gives out addresses on {bridge}",
     why: "the network {network} in {file} does not know the broker's leases",

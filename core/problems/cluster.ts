@@ -7,7 +7,10 @@ const STORE_CHECK = "cocoon-net store check";
 
 export const CLUSTER_PROBLEMS = {
   cluster: { what: "The cluster does not see this node's leases", run: STORE_CHECK },
-  "cluster-conflict": { what: "Another node has this node's addresses", run: "cocoon-net nodes" },
+  "cluster-conflict": {
+    what: "Another node has this node's addresses",
+    advice: "the broker checks this again when it reaches the store",
+  },
   "cluster-conflict/found": { severity: "problem", what: "{stopped}", advice: "{hint}" },
   "node-closed": { what: "The node accepts no new pods or VMs", run: "cocoon-net nodes" },
   "store-behind": {

@@ -32,7 +32,7 @@ export const DHCP_PROBLEMS = {
   "hosts-file": { what: "{path} is out of date", advice: "check the disk" },
   "vm-names": {
     what: "the hosts file leaves out {names}",
-    why: "several VMs have that host name",
+    why: "several VMs have that host name, and at most one of them is listed",
     advice: "give each of these VMs its own name",
   },
   "offer-unaccepted": {

@@ -43,17 +43,23 @@ export const HOST_PROBLEMS = {
   "settings/changed": { what: "A changed setting is not in force", run: RESTART },
   "settings/needs": { what: IDLE, why: "it needs {other}", advice: "set {other}, or remove {key}" },
   "settings/unusable": { what: IDLE, advice: "remove {key}, then run", run: RELOAD },
-  "settings/adopt": {
+  "settings/set-up": {
     what: IDLE,
     advice: "remove {key}, or apply it",
-    run: `cocoon-net adopt && ${RESTART}`,
+    run: `cocoon-net {setUp} && ${RESTART}`,
   },
   "settings/default": {
     what: IDLE,
     advice: "remove {key}, or apply it",
     run: "cocoon-net conflist --write --make-default",
   },
-  "settings/fixed": { what: IDLE, advice: "remove {key}, or {change}" },
+  "settings/fixed": {
+    what: IDLE,
+    advice:
+      "to apply it, the node needs teardown and {setUp}, which ends all leases; otherwise remove {key}, then run",
+    run: RELOAD,
+  },
+  "settings/iptables": { what: IDLE, advice: "remove {key}, and set skip-iptables: true instead" },
   node: { what: "The node's network cannot be set up", advice: RETRIES },
   setup: { what: "Part of the node's network set-up is wrong", advice: RETRIES },
   uplinks: { what: "Routes to other hosts cannot be kept in place", advice: RETRIES },
@@ -76,10 +82,15 @@ export const HOST_PROBLEMS = {
     advice: UNUSED,
     run: "ufw disable && ufw enable",
   },
-  "lost rules/program": {
+  "lost rules/kube-proxy": {
+    what: "kube-proxy lost its iptables rules",
+    why: FLUSHED,
+    advice: `${UNUSED} restart it if the rules are not back in two minutes`,
+  },
+  "lost rules/plugin": {
     what: "{program} lost its iptables rules",
     why: FLUSHED,
-    advice: `${UNUSED} {advice}`,
+    advice: `${UNUSED} recreate the containers that use it`,
   },
   "lost rules/containers": {
     severity: "problem",
@@ -97,6 +108,7 @@ export const HOST_PROBLEMS = {
     advice: "check the disk; the broker writes the file again by itself",
   },
   "peer-routes-failed": {
+    severity: "problem",
     what: "routes to other nodes are missing",
     advice: "check the link to the other nodes; the broker keeps trying",
   },

@@ -58,10 +58,10 @@ export const PORT_PROBLEMS = {
     advice: "restart its DHCP client, or, if one VM has both MACs",
     run: "cocoon-net vm set {name} --mac {macs}",
   },
-  "dropped frames/other-node": {
+  "dropped frames/foreign": {
     what: DROPPED,
-    why: "{mac} sends from {ip}, which belongs to another node",
-    advice: "restart the VM's DHCP client, so that it gets an address of this node",
+    why: "{mac} sends from {ip}, which is {owner}",
+    advice: "let the VM get an address of this node by DHCP",
   },
   "dropped frames/routed": {
     ...NOT_LEASED,
@@ -116,7 +116,10 @@ export const PORT_PROBLEMS = {
   },
   "guest MAC check": GUARD,
   "limit of DHCP requests": GUARD,
-  "exception for VRRP": GUARD,
+  "exception for VRRP": {
+    ...GUARD,
+    what: "the exception for router VMs and partners is not in force",
+  },
   "strict guest isolation": GUARD,
   "block of node access": GUARD,
   "block of the metadata server": GUARD,

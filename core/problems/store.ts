@@ -12,7 +12,7 @@ export const STORE_PROBLEMS = {
   "cluster/missing": {
     why: "there is no cluster: {key} is missing",
     advice: "correct the prefix in --store, or create one",
-    run: "cocoon-net cluster init --platform <name> --parent <cidr> --prefix-length 24",
+    run: "cocoon-net cluster init --platform <name> --parent <cidr> --prefix-length <length>",
   },
   "cluster/invalid": {
     severity: "problem",

@@ -1,6 +1,7 @@
 // The problems of a cluster's page, from its rows of nodes and pools.
 
 import { firstFew } from "#core/first-few.ts";
+import { problemOf } from "#core/problems/table.ts";
 import { type SeenNode, problemsOfNode } from "#cluster/read-nodes.ts";
 import type { PageProblem, Usage } from "#web/view.ts";
 
@@ -12,44 +13,33 @@ export function problemsOf(
   pools: readonly Usage[],
 ): readonly PageProblem[] {
   const down = nodes.filter(({ severity }) => severity === "problem");
-  const groups = [
-    {
-      rows: down,
-      severity: "problem",
-      kind: "Node",
-      state: "not ready",
-      next: down.length === 1 ? `cocoon-net node show ${down[0]?.name}` : "cocoon-net nodes",
-    },
-    ...byFullness(
-      nodes,
-      "Node",
-      "run cocoon-net status on the node; it prints the command that enlarges the pool",
-    ),
-    ...byFullness(pools, "Pool", "cocoon-net pools tree"),
+  const key = down.length === 1 ? "page/node-down" : "page/nodes-down";
+  return [
+    ...problemOfRows(key, down, "Node", "not ready"),
+    ...byFullness("page/node-full", nodes, "Node"),
+    ...byFullness("page/pool-full", pools, "Pool"),
   ];
-  return groups
-    .filter(({ rows }) => rows.length > 0)
-    .map(({ rows, kind, state, severity, next }) => ({
-      severity,
-      what:
-        rows.length === 1
-          ? `${kind} ${rows[0]?.name} is ${state}`
-          : `${rows.length} ${kind.toLowerCase()}s are ${state}`,
-      why: describe(rows),
-      next,
-    }));
 }
 
-const byFullness = (rows: readonly Usage[], kind: string, next: string) =>
-  [true, false].map((isFull) => ({
-    rows: rows.filter(
+type PageKey = `page/${"node-down" | "nodes-down" | "node-full" | "pool-full"}`;
+
+function problemOfRows(key: PageKey, rows: readonly Usage[], kind: string, state: string) {
+  const [first] = rows;
+  if (first === undefined) return [];
+  const what =
+    rows.length === 1
+      ? `${kind} ${first.name} is ${state}`
+      : `${rows.length} ${kind.toLowerCase()}s are ${state}`;
+  return [problemOf(key, { what, why: describe(rows), node: first.name })];
+}
+
+const byFullness = (key: PageKey, rows: readonly Usage[], kind: string) =>
+  [true, false].flatMap((isFull) => {
+    const found = rows.filter(
       ({ severity, percent }) => severity === "warning" && percent >= 100 === isFull,
-    ),
-    severity: "warning",
-    kind,
-    state: isFull ? "full" : "nearly full",
-    next,
-  }));
+    );
+    return problemOfRows(key, found, kind, isFull ? "full" : "nearly full");
+  });
 
 /** The nodes' own reports, one entry for each kind. The rows already show how full a node is. */
 export function reportedByNodes(nodes: readonly SeenNode[]): readonly PageProblem[] {

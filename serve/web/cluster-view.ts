@@ -9,6 +9,7 @@ import {
   prefixLast,
 } from "#core/address/prefix.ts";
 import { toBrokerError } from "#core/errors.ts";
+import { problemOf } from "#core/problems/table.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { type SeenAddress, readAddressPage, readAddressesOf } from "#cluster/read-addresses.ts";
 import { type SeenNode, readNodes } from "#cluster/read-nodes.ts";
@@ -65,12 +66,7 @@ export function clusterView(
     const seen = await readNodes(central).then(
       ({ nodes }) => nodes,
       (thrown: unknown) => {
-        problems.push({
-          severity: "problem",
-          what: "The store cannot be read",
-          why: toBrokerError(thrown).message,
-          next: "cocoon-net store check",
-        });
+        problems.push(problemOf("page/store", { why: toBrokerError(thrown).message }));
         return [];
       },
     );

@@ -139,7 +139,9 @@ test("a VM that answers for its second interface on its first is reported with t
   const [, b] = [await node.vms.boot(A), await node.vms.boot(B)];
   expect(await passes(node, node.vms.plug(A), A, b)).toBe(false);
   await reported(node, `sends from ${b}, which is leased to ${B}`);
-  expect(await node.cocoonNet("events")).toContain(`cocoon-net vm set NAME --mac ${B},${A}`);
+  await expect
+    .poll(() => node.cocoonNet("events"))
+    .toMatch(new RegExp(`vm set vm-\\w+ --mac ${B},${A}`));
 });
 
 test("with learning off, no VM reads or forges another's traffic, and a port takes 32 addresses", async () => {

@@ -66,7 +66,7 @@ test("both addresses of one VM pass on both its ports, and on no other", async (
     return found;
   }
   expect([await allowed(0), await allowed(1), await allowed(2)]).toEqual([[0, 1], [0, 1], [2]]);
-  await reported(node, `cocoon-net vm set NAME --mac ${mac(3)},${mac(2)}`);
+  await reported(node, ` --mac ${mac(3)},${mac(2)}`);
   await node.cocoonNet("vm", "set", "db", "--mac", `${mac(3)},${mac(2)}`);
   expect([await allowed(2), await allowed(3)]).toEqual([
     [2, 3],
@@ -136,7 +136,7 @@ test("a drop is a problem only while it harms the VM", async () => {
   expect(await drops(node)).toEqual([]);
   original.send(segment("172.17.0.2", SYN));
   expect(await reported(node, "port original")).toContain(
-    `vm set NAME --mac ${mac(1)} --source 172.17.0.2/32`,
+    ` --mac ${mac(1)} --source 172.17.0.2/32`,
   );
   await run(node, "ip link set original down");
   await waitFor(async () => (await drops(node)).length === 0, { what: "the end of the problem" });

@@ -10,7 +10,7 @@ import type { ServingNode } from "./serving-node.ts";
 import { waitFor } from "./wait-for.ts";
 
 export type RemedyNode = Pick<Node, "namespace" | "env" | "tryCocoonNet"> &
-  Partial<Pick<ServingNode, "broker" | "status" | "leases">>;
+  Partial<Pick<ServingNode, "broker" | "status">>;
 
 /** An entry of `status`, `doctor`, `store check` or a page, as JSON. */
 export interface Shown {
@@ -54,7 +54,12 @@ export async function followRemedy(
 ): Promise<string> {
   const { blanks = {}, shows, mayRemove } = following;
   const find = finderOf(node, key, following);
-  let line = await waitFor(find, { what: `the problem ${key}` });
+  const until = <Value>(condition: () => Promise<Value>, what: string) =>
+    waitFor(condition, { what }).catch(async (cause: unknown) => {
+      const listed = await listOf(node, following).catch(String);
+      throw new Error(`${String(cause)}; listed: ${JSON.stringify(listed)}`, { cause });
+    });
+  let line = await until(find, `the problem ${key}`);
   for (const [blank, value] of Object.entries(blanks)) line = line.replace(blank, value);
   await following.first?.();
   const before = await untouched(node);
@@ -62,7 +67,7 @@ export async function followRemedy(
   for (const command of line.split(" && "))
     output += await (following.shell?.(command) ?? runPrinted(node, command, following));
   if (shows === undefined)
-    await waitFor(async () => (await find()) === undefined, { what: `${line} to end ${key}` });
+    await until(async () => (await find()) === undefined, `${line} to end ${key}`);
   else expect(output, line).toMatch(shows);
   const kept = before.filter((one) => mayRemove?.test(one) !== true);
   expect(await untouched(node), `rules and leases after ${line}`).toEqual(
@@ -71,22 +76,26 @@ export async function followRemedy(
   return line;
 }
 
+async function listOf(node: RemedyNode, { from }: Following): Promise<readonly Shown[]> {
+  if (typeof from === "function") return from();
+  if (from === undefined && node.status !== undefined) return (await node.status()).problems ?? [];
+  const words = (from ?? "status --no-cloud").split(" ");
+  const { stdout, stderr } = await node.tryCocoonNet(...words, "-o", "json");
+  if (stdout === "") throw new Error(`${from} printed nothing: ${stderr}`);
+  const answer = JSON.parse(stdout);
+  const entries: readonly Shown[] = answer.problems ?? answer;
+  return entries.filter(({ remedy }) => remedy !== "");
+}
+
 /** Finds the commands of an entry that has the row's cause and remedy. */
-function finderOf(node: RemedyNode, key: ProblemKey, { from, code }: Following) {
+function finderOf(node: RemedyNode, key: ProblemKey, following: Following) {
+  const { code } = following;
   const { what = "", why = "", advice, run = "" }: Row = PROBLEMS[key];
   const lead = advice === undefined ? "" : `${patternOf(advice)}: `;
   const remedy = new RegExp(`^(?:on the node: )?${lead}(${patternOf(run)})$`);
   const texts = [what, why].map((text) => new RegExp(patternOf(text)));
-  const list = async (): Promise<readonly Shown[]> => {
-    if (typeof from === "function") return from();
-    if (from === undefined) return (await node.status?.())?.problems ?? [];
-    const { stdout, stderr } = await node.tryCocoonNet(...from.split(" "), "-o", "json");
-    if (stdout === "") throw new Error(`${from} printed nothing: ${stderr}`);
-    const answer = JSON.parse(stdout);
-    return answer.problems ?? answer;
-  };
   return async (): Promise<string | undefined> => {
-    for (const entry of await list()) {
+    for (const entry of await listOf(node, following)) {
       const values = Object.values(entry);
       const line = remedy.exec(entry.next ?? entry.remedy ?? "")?.[1];
       if (line === undefined || (code !== undefined && !values.includes(code))) continue;

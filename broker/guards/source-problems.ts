@@ -1,0 +1,51 @@
+// Chooses the remedy for a VM that sends from an address that is not its own: only a command that the broker will accept.
+
+import type { Ip, Mac } from "#core/address/address.ts";
+import { type NodeSite, sourceFault, spareAddressFault } from "#core/address/node-site.ts";
+import { singlePrefix } from "#core/address/prefix.ts";
+import { vmNameOf } from "#core/ledger/vm.ts";
+import type { Report } from "#core/problems/row.ts";
+import { problemOf } from "#core/problems/table.ts";
+import { isOfPool } from "#core/space/pool.ts";
+import type { Bridge } from "#broker/bridge/bridge.ts";
+
+interface Sender {
+  readonly port: string;
+  readonly mac: Mac;
+  readonly ip: Ip;
+  /** The MAC that has leased `ip`. */
+  readonly lessee: Mac | undefined;
+}
+
+export function sourceProblem(
+  { leases, options: { ledger, pool } }: Pick<Bridge, "leases" | "options">,
+  site: NodeSite,
+  { port, mac, ip, lessee }: Sender,
+): Report {
+  const record = ledger.vms.ofMac(mac) ?? (lessee && ledger.vms.ofMac(lessee));
+  const [lease] = ledger.heldByGuest(mac);
+  const name = record?.name ?? (lease && vmNameOf(lease)) ?? `vm-${mac.replaceAll(":", "")}`;
+  // A command replaces the MACs, the sources or the members, so it repeats the present ones.
+  const macs = [...new Set([...(record?.macs ?? []), lessee ?? mac, mac])].join(",");
+  const facts = { port, mac, ip, name, macs };
+  const refused = (owner: string) => problemOf("dropped frames/foreign", { ...facts, owner });
+  const reservation = ledger.reservations.at(ip);
+  const floating = (others: readonly string[]) => {
+    const members = [...new Set([...others, name])].flatMap((one) => ["--vm", one]);
+    return problemOf("dropped frames/floating", { ...facts, members });
+  };
+  if (reservation?.members !== undefined) return floating(reservation.members);
+  if (lessee !== undefined)
+    return (ledger.vms.ofMac(lessee) ?? record) === record
+      ? problemOf("dropped frames/leased", { ...facts, lessee })
+      : refused(`leased to ${lessee}`);
+  if (reservation !== undefined) return refused("reserved for another holder");
+  if (ledger.lease(ip)?.state === "leased") return refused("leased to another holder");
+  if (isOfPool(pool, ip) && leases.of(mac).length === 0)
+    return problemOf("dropped frames/static", facts);
+  if (isOfPool(pool, ip) || spareAddressFault(site, ip) === undefined) return floating([]);
+  const network = sourceFault(site, singlePrefix(ip));
+  if (network !== undefined) return refused(`not leased to it, and lies in ${network}`);
+  const sources = [...(record?.sources ?? []), `${ip}/32`].join(",");
+  return problemOf("dropped frames/routed", { ...facts, sources });
+}
