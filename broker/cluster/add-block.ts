@@ -23,12 +23,11 @@ import { type CloudHands, type NodeMachine, openCloudHands } from "#cluster/recl
 import type { PoolFile } from "#state/pool-file.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
 import { MOST_BLOCKS } from "./block-supply.ts";
-import type { Exclusively } from "./one-at-a-time.ts";
+import type { Exclusively } from "#core/one-at-a-time.ts";
 import type { ClusterPart } from "./join-cluster.ts";
 import type { Joined } from "./joined.ts";
 import { howToEnlarge, isPodCidrPool, parseBlock, refuseOverlap } from "./new-block.ts";
 import type { GrowingNode } from "./node-grower.ts";
-import { poolRecord } from "./pool-record.ts";
 
 type Node = GrowingNode & {
   readonly config: { readonly kubernetes: boolean };
@@ -65,7 +64,7 @@ async function addBlock(
   const joined = membership && joinedNow(membership);
   const signal = AbortSignal.any([node.signal, joined?.ended ?? node.signal]);
   const { space } = node.services.ledger;
-  const record = poolRecord(node.config, { pool: node.pool, space }, signal);
+  const record = node.owner;
   const file = await record.read();
   const answer = (block: Prefix | undefined, steps: string[]): BlockAnswer => ({
     subnet: block && formatPrefix(block),
@@ -75,7 +74,7 @@ async function addBlock(
   });
   if (named !== undefined && isOpen(file, named)) {
     if (furtherBlock(holdingsOf(file), named)?.state === "open") return answer(named, []);
-    if (!dryRun) await record.edit((before) => keepBlock(before, named));
+    if (!dryRun) await record.change((before) => keepBlock(before, named));
     return answer(named, ["pool.json"]);
   }
   refuseImpossible(file, request, joined !== undefined, node.config.kubernetes);
@@ -91,7 +90,7 @@ async function addBlock(
   if (dryRun || block === undefined) return answer(block, steps);
 
   const subnet = formatPrefix(block);
-  await record.edit((before) =>
+  await record.change((before) =>
     keepBlock((machine === undefined ? openBlocks : addBlocks)(before, [block]), block),
   );
   if (machine !== undefined) {
@@ -246,8 +245,8 @@ async function attachAlone(
     throw thrown;
   });
   const isAttached = (await hands.look(machine, signal)).holds.includes(subnet);
-  if (isAttached) return record.edit((before) => openBlocks(before, [block]));
-  if (refusal) await record.edit((before) => forgetBlocks(before, [block]));
+  if (isAttached) return void (await record.change((before) => openBlocks(before, [block])));
+  if (refusal) await record.change((before) => forgetBlocks(before, [block]));
   throw (
     refusal ??
     new BrokerError("cloud-unavailable", `the cloud does not show ${subnet} on this machine`, {

@@ -1,6 +1,5 @@
 // What a move changes on this node: pool.json, the ledger and the guards. Each step can be repeated.
 
-import { setTimeout as delay } from "node:timers/promises";
 import type { Ip, Mac } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
 import type { Decision, Verb } from "#core/decide/effects.ts";
@@ -18,17 +17,14 @@ import { isOfPool } from "#core/space/pool.ts";
 import type { DecisionTime, Millis } from "#core/time.ts";
 import { formatPrefix } from "#core/address/prefix.ts";
 import { giveUpAddress, hostAddress } from "#core/holdings/changes.ts";
-import { type Holdings, blockAround, hasAddress } from "#core/holdings/holdings.ts";
+import { blockAround, hasAddress, isHome } from "#core/holdings/holdings.ts";
 import type { Move } from "#cluster/moves/move-record.ts";
-import type { PoolFile } from "#state/pool-file.ts";
-import { editHoldings, holdingsOf, subnetOf } from "#state/pool-holdings.ts";
+import { holdingsOf, subnetOf } from "#state/pool-holdings.ts";
+import type { AddressOwner } from "#broker/addresses/owner.ts";
 import type { LeaseMirror } from "./lease-mirror.ts";
 import type { MovePorts } from "./move-ports.ts";
-import { type ChangePool, inBatches } from "./pool-batches.ts";
 
-/** One wait lasts so long at most, and checks this often. */
-const [SERVED, GLANCE]: readonly [Millis, Millis] = [100, 2];
-const DROP_WAITS = 20;
+export const NOT_OF_POOL = "it is not an address of its pool";
 const KEPT = {
   pod: "a pod has it, and pods do not move: delete the pod first",
   unblocked: "it cannot block the address while guest-mac-check is off: use cocoon-net move",
@@ -47,7 +43,7 @@ export interface AddressStepOptions {
   readonly leasing: MovesLedger;
   /** As it is served now: it follows pool.json. */
   readonly pool: Pool;
-  readonly changePool: ChangePool;
+  readonly owner: Pick<AddressOwner, "write" | "settle">;
   readonly mirror: Pick<LeaseMirror, "note">;
   readonly ports: Pick<MovePorts, "isPresent" | "macOnPort" | "left" | "arrived">;
   readonly hasJustLeft: (mac: Mac) => boolean;
@@ -58,39 +54,14 @@ export interface AddressStepOptions {
 type Unreachable = (node: string) => Promise<string | undefined> | undefined;
 
 export function addressSteps(options: AddressStepOptions) {
-  const { leasing, pool, ports, ahead } = options;
+  const { leasing, pool, owner, ports, ahead } = options;
   const { ledger } = leasing;
-  const changePool = inBatches(options.changePool);
-  const change = (edit: (holdings: Holdings) => Holdings): Promise<void> =>
-    changePool((file) => {
-      const edited = editHoldings(edit)(file);
-      return edited === file ? undefined : edited;
-    });
-  const host = (ip: Ip, home: Move["home"]): Promise<void> =>
-    change((holdings) => hostAddress(holdings, ip, { ...home, subnet: subnetOf(home) }));
+  const host = (ip: Ip, home: Move["home"]): Promise<unknown> =>
+    owner.write((holdings) => hostAddress(holdings, ip, { ...home, subnet: subnetOf(home) }));
 
-  /** What is served is behind it for a moment. */
-  async function readPool(): Promise<PoolFile | undefined> {
-    let found: PoolFile | undefined;
-    await changePool((file) => void (found = file));
-    return found;
-  }
-
-  async function inPoolFile(ip: Ip, has: typeof hasAddress): Promise<boolean> {
-    const file = await readPool();
-    return file !== undefined && has(holdingsOf(file), ip);
-  }
-
-  /** Waits briefly until the served pool has gained or lost one of the addresses. */
-  async function poolChange(ips: readonly Ip[]): Promise<void> {
-    const served = (): string => ips.map((ip) => isOfPool(pool, ip)).join();
-    for (
-      let waited = 0, before = served();
-      waited < SERVED && served() === before;
-      waited += GLANCE
-    )
-      await delay(GLANCE);
-  }
+  /** Reads under the lock, and after the changes that wait. */
+  const inPoolFile = async (ip: Ip, has: typeof hasAddress): Promise<boolean> =>
+    has(holdingsOf(await owner.write((holdings) => holdings)), ip);
 
   /** Only a claim depends on the block: an operator's word is enough without it. */
   async function handOver(ip: Ip, mac: Mac | undefined, needsBlock: boolean) {
@@ -104,9 +75,8 @@ export function addressSteps(options: AddressStepOptions) {
   async function drop(ip: Ip): Promise<void> {
     const isKnown = isOfPool(pool, ip) || ledger.lease(ip)?.state === "leased";
     if (!isKnown && !(await inPoolFile(ip, hasAddress))) return;
-    await change((holdings) => giveUpAddress(holdings, ip));
+    await owner.write((holdings) => giveUpAddress(holdings, ip));
     await handOver(ip, ledger.lease(ip)?.mac, false);
-    for (let waits = 0; waits < DROP_WAITS && isOfPool(pool, ip); waits++) await poolChange([ip]);
   }
 
   /** What the move's record gets. Undefined: the pool as it is served has the address still. */
@@ -121,7 +91,7 @@ export function addressSteps(options: AddressStepOptions) {
     const onPort = lease?.state === "leased" ? await ports.macOnPort(lease) : undefined;
     let home = move.home;
     let refused: string | undefined;
-    await change((holdings) => {
+    await owner.write((holdings) => {
       const block = blockAround(holdings, ip);
       if (block !== undefined)
         home = { subnet: formatPrefix(block.subnet), gateway: block.gateway };
@@ -132,6 +102,13 @@ export function addressSteps(options: AddressStepOptions) {
       };
       // An address that has left the pool must finish its move, or no node would have it.
       if (hasAddress(holdings, ip)) refused = reasonToKeep(ledger, ip, move, facts) ?? noRoute;
+      // Nothing would record that it is away, so this node could still reserve it.
+      else if (
+        move.to.node !== move.from.node &&
+        isHome(holdings, ip) &&
+        !holdings.away.includes(ip)
+      )
+        refused = NOT_OF_POOL;
       return refused === undefined ? giveUpAddress(holdings, ip) : holdings;
     });
     if (refused !== undefined) return { refused };
@@ -141,7 +118,6 @@ export function addressSteps(options: AddressStepOptions) {
       await host(ip, home);
       return { refused: KEPT[outcome] };
     }
-    if (isOfPool(pool, ip)) await poolChange([ip]);
     if (isOfPool(pool, ip)) return undefined;
     ports.left(ip);
     const reservation = ledger.reservations.at(ip);
@@ -193,5 +169,5 @@ export function addressSteps(options: AddressStepOptions) {
       await leasing.submit("RESERVE", (state) => decideDropReservations(state, gone));
   }
 
-  return { readPool, inPoolFile, poolChange, drop, release, accept, dropReservations };
+  return { inPoolFile, drop, release, accept, dropReservations };
 }

@@ -8,7 +8,7 @@ import { reserveBlocks } from "#cluster/growth/further-blocks.ts";
 import { type Growing, type PoolRecord, join, leave, resume } from "#cluster/growth/growth-saga.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
 import type { Joined } from "./joined.ts";
-import type { GivenPool } from "./pool-record.ts";
+import type { GivenPool } from "./grower.ts";
 import type { Supply, Work } from "./supply.ts";
 
 /** One transaction of the store changes as many; an interface on Google Cloud takes 150 alias ranges, those of others included. */
@@ -18,8 +18,7 @@ export interface BlockSupplyOptions {
   readonly node: string;
   readonly joined: Joined;
   readonly given: Pick<GivenPool, "space">;
-  /** The signal ends what waits for the broker. */
-  readonly record: (signal: AbortSignal) => PoolRecord;
+  readonly record: PoolRecord;
   /** The further blocks that the broker goes by. */
   readonly holdings: () => Holdings;
   /** Blocks that this process has seen on the machine. */
@@ -33,7 +32,7 @@ export function blockSupply(options: BlockSupplyOptions): Supply {
   const growing = ({ hands, signal }: Work): Growing => ({
     central,
     member,
-    record: options.record(signal),
+    record: options.record,
     hands,
     isUnused: (block) => takenIn(given.space, block) === 0,
     signal,

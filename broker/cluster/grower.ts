@@ -5,8 +5,9 @@ import { type BrokerError, toBrokerError } from "#core/errors.ts";
 import type { GrowthEvent } from "#core/events.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
 import { freeIn } from "#core/holdings/use.ts";
+import type { Pool } from "#core/address/range.ts";
+import type { TakenPrefixes } from "#core/space/space.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
-import type { GivenPool } from "./pool-record.ts";
 import type { SuppliedBlock, Supply, Work } from "./supply.ts";
 
 /** Pods come together: their leases share a look. */
@@ -17,6 +18,11 @@ const [FIRST_REST, LONGEST_REST] = [5 * SECOND, 5 * MINUTE];
 const DRY = 2 * MINUTE;
 /** What comes every quarter of an hour finds its block, and costs no change in the cloud. */
 const KEPT = 15 * MINUTE;
+
+export interface GivenPool {
+  readonly pool: Pool;
+  readonly space: TakenPrefixes;
+}
 
 export interface GrowerOptions {
   readonly given: GivenPool;

@@ -18,6 +18,7 @@ import {
 } from "#state/interface-addresses.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { type Attachment, provisioningOf } from "#state/provisioning-journal.ts";
+import type { AddressOwner } from "#broker/addresses/owner.ts";
 import type { Supply, Work } from "./supply.ts";
 
 /** Network, gateway and broadcast address: the cloud gives none of them away. */
@@ -25,32 +26,20 @@ const RESERVED = 3;
 /** What asking again will not get over: the interface has none then. */
 const REFUSED = ["cloud-conflict", "cloud-limit"];
 
-/** pool.json of the node. */
-export interface InterfaceRecord {
-  read(): Promise<PoolFile>;
-  /** Resolves with the file when the broker gives addresses as it says. */
-  edit(change: (pool: PoolFile) => PoolFile): Promise<PoolFile>;
-}
-
 export interface InterfaceSupplyOptions {
   /** pool.json as the broker goes by it. */
   readonly served: () => PoolFile;
   readonly given: { readonly space: TakenPrefixes };
-  /** The signal ends what waits for the broker. */
-  readonly record: (signal: AbortSignal) => InterfaceRecord;
+  readonly owner: Pick<AddressOwner, "read" | "changeFile">;
 }
 
-export function interfaceSupply({ served, given, record }: InterfaceSupplyOptions): Supply {
+export function interfaceSupply({ served, given, owner }: InterfaceSupplyOptions): Supply {
   const takenOf = (ips: readonly Ip[]): number =>
     ips.filter((ip) => takenIn(given.space, singlePrefix(ip)) > 0).length;
 
   async function change(eniID: string, addresses: number, work: Work): Promise<boolean> {
     const filling = { eniID, addresses, token: randomUUID() };
-    return finish(
-      await record(work.signal).edit((pool) => withFilling(pool, filling)),
-      filling,
-      work,
-    );
+    return finish(await owner.changeFile((pool) => withFilling(pool, filling)), filling, work);
   }
 
   /** False where somebody has just got an address of an interface that is to be emptied: the cloud was not asked then. */
@@ -58,7 +47,7 @@ export function interfaceSupply({ served, given, record }: InterfaceSupplyOption
     const { eniID, addresses } = filling;
     const before = attachmentsOf(pool).find((one) => one.eniID === eniID)?.ips ?? [];
     const end = (ips: readonly string[]) =>
-      record(signal).edit((found) => withFilled(found, eniID, ips));
+      owner.changeFile((found) => withFilled(found, eniID, ips));
     if (addresses === 0 && takenOf(addressesOf({ ips: before })) > 0) {
       await end(before);
       return false;
@@ -92,13 +81,13 @@ export function interfaceSupply({ served, given, record }: InterfaceSupplyOption
       });
     },
     async resume(work) {
-      const pool = await record(work.signal).read();
+      const pool = await owner.read();
       for (const filling of fillingsOf(provisioningOf(pool))) await finish(pool, filling, work);
     },
     async take(count, work) {
       const come: string[] = [];
       while (come.length < count) {
-        const pool = await record(work.signal).read();
+        const pool = await owner.read();
         const empty = attachmentsOf(pool).find(({ ips }) => ips.length === 0);
         const addresses = Math.min(sizeOf(pool), roomIn(pool));
         if (empty === undefined || addresses < 1) break;

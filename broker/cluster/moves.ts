@@ -19,13 +19,16 @@ import { readBlock } from "#cluster/records.ts";
 import type { Member } from "#cluster/registration.ts";
 import { type Condition, type KeyChange, MAX_PAGE } from "#cluster/store.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
-import { type AddressStepOptions, addressSteps } from "./address-steps.ts";
+import { within } from "#io/wait.ts";
+import { type AddressStepOptions, NOT_OF_POOL, addressSteps } from "./address-steps.ts";
 import { isHosted } from "./link-checks.ts";
 import { type OwnInCloud, compareAddresses, fetchMissing } from "./moved-addresses.ts";
 import { valueIn } from "./own-keys.ts";
 
-/** Until the broker goes by a pool.json that has just been written. */
+/** Until the next look, where the served pool has not followed pool.json. */
 const SOON: Millis = 200;
+/** The longest wait for the node's set-up, because other moves may have begun. */
+const SET_UP: Millis = 100;
 /** Until somebody who changes pool.json may have ended. */
 const LOCKED: Millis = 2 * SECOND;
 /** Until a cloud that did not answer, or a store that lacks an address, is asked again. */
@@ -63,9 +66,9 @@ export interface Moves {
 }
 
 export function createMoves(options: MovesOptions): Moves {
-  const { node, leasing, ports } = options;
-  const { readPool, inPoolFile, poolChange, drop, release, accept, dropReservations } =
-    addressSteps(options);
+  const { node, leasing, owner, ports } = options;
+  const { inPoolFile, drop, release, accept, dropReservations } = addressSteps(options);
+  const readPool = () => owner.write((holdings) => holdings);
   let awaited: ReadonlyMap<Mac, Ip> = new Map();
   /** The membership in which pool.json and the store were compared. */
   let compared: Condition | undefined;
@@ -74,7 +77,6 @@ export function createMoves(options: MovesOptions): Moves {
   /** What others own by now is given to nobody here; what nobody has comes back. */
   async function compare(central: CentralStore, member: Member): Promise<void> {
     const file = await readPool();
-    if (file === undefined) return;
     const me = { ...member, node };
     const witness = isCloud(file.platform) ? options.ownInCloud : ownWithoutCloud;
     const { lost, missing: lacking } = await compareAddresses(central, me, file, witness);
@@ -111,7 +113,7 @@ export function createMoves(options: MovesOptions): Moves {
     look: (central, member) =>
       step(central, member).catch((thrown: unknown) => {
         const { code } = toBrokerError(thrown);
-        if (code === "already-running") return LOCKED;
+        if (code === "already-running" || code === "provisioning-unfinished") return LOCKED;
         if (code.startsWith("cloud-")) return SILENT;
         throw thrown;
       }),
@@ -138,10 +140,10 @@ export function createMoves(options: MovesOptions): Moves {
     await dropReservations(new Set(moves.flatMap(({ ip, move }) => (stays(move) ? ip : []))));
     const isLate = ({ since }: Move) => Date.now() - Date.parse(since) > LATE;
     options.late(coming.flatMap(({ ip, move }) => (isLate(move) ? ip : [])));
-    // What the comparison dropped leaves the served pool in a moment, and the store copy after that.
+    // What the comparison dropped leaves the store copy in a moment.
     let due: Millis | undefined = isFirst ? SOON : undefined;
-    // All moves share one wait for the served pool, so that many VMs can migrate at once.
-    const unserved: Ip[] = [];
+    // All arrivals share one set-up, so that many VMs can migrate at once.
+    const arriving: Ip[] = [];
     async function advance({ ip, entry, move }: KnownMove): Promise<void> {
       const conditions = [fence, { key: entry.key, is: entry.revision }];
       const make = (changes: readonly KeyChange[]) =>
@@ -159,17 +161,15 @@ export function createMoves(options: MovesOptions): Moves {
         await make([{ key: entry.key }]);
       else if (isLeaving && move.refused === "" && needsHolder(move)) {
         const file = await readPool();
-        const refused =
-          file?.away.includes(ip) === true ? LOST : "it is not an address of its pool";
-        const next =
-          file !== undefined && hasAddress(holdingsOf(file), ip) ? { held: true } : { refused };
+        const refused = file.away.includes(ip) ? LOST : NOT_OF_POOL;
+        const next = hasAddress(holdingsOf(file), ip) ? { held: true } : { refused };
         await record({ ...move, ...next });
       } else if (isLeaving && move.refused === "") {
         const done =
           isSame(move.to, own) && (await isHosted(options.link, ip, move.home))
             ? { refused: HOSTED }
             : await release(ip, move, (to) => options.unreachable?.(central, to));
-        if (done === undefined) unserved.push(ip);
+        if (done === undefined) due ??= SOON;
         else if (done.refused !== undefined) await record({ ...move, ...done });
         else if ((await make(leavingChanges(central, ip, { ...move, ...done }))).made)
           options.tell({ event: "address.left", ip, to: move.to.node });
@@ -177,7 +177,7 @@ export function createMoves(options: MovesOptions): Moves {
         // Until this stands it may be sent elsewhere, and nothing here may know of it.
         await record({ ...move, step: "arriving" });
       } else if (move.step === "arriving" && isSame(move.to, own)) {
-        if (!(await accept(ip, move))) unserved.push(ip);
+        if (!(await accept(ip, move))) arriving.push(ip);
         else if ((await make(arrivalChanges(central, ip, await inPoolFile(ip, isHome)))).made) {
           awaited = new Map([...awaited].filter(([, other]) => other !== ip));
           options.tell({ event: "address.arrived", ip, from: move.from.node });
@@ -190,7 +190,14 @@ export function createMoves(options: MovesOptions): Moves {
       await Promise.allSettled(steps);
       await Promise.all(steps);
     }
-    if (unserved.length > 0) return poolChange(unserved).then(() => 0);
+    if (arriving.length > 0) {
+      const isServed = (): boolean => arriving.some((ip) => isOfPool(options.pool, ip));
+      const settled = owner.settle().then(
+        () => (isServed() ? 0 : (due ?? SOON)),
+        () => due ?? LOCKED,
+      );
+      return within(SET_UP, settled, () => 0);
+    }
     if (missing.length > 0) await findMissing(central);
     return due ?? (missing.length > 0 ? SILENT : coming.length > 0 ? MINUTE : undefined);
   }

@@ -15,19 +15,20 @@ import { provisioningOf } from "#state/provisioning-journal.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
+import type { AddressOwner } from "#broker/addresses/owner.ts";
 import { blockSupply } from "./block-supply.ts";
-import { type Grower, createGrower } from "./grower.ts";
+import { type GivenPool, type Grower, createGrower } from "./grower.ts";
 import { interfaceSupply } from "./interface-supply.ts";
 import type { ClusterPart } from "./join-cluster.ts";
 import type { Joined } from "./joined.ts";
-import { type GivenPool, interfaceRecord, poolRecord } from "./pool-record.ts";
 import type { Supply } from "./supply.ts";
 
 export interface GrowingNode {
-  readonly config: Pick<Config, "poolFile" | "provisioningLockPath" | "warmAddresses">;
+  readonly config: Pick<Config, "warmAddresses">;
   /** pool.json as the broker goes by it now. */
   readonly served: { readonly recorded: PoolFile };
   readonly pool: Pool;
+  readonly owner: AddressOwner;
   readonly services: {
     readonly ledger: Pick<Ledger, "space" | "withheld" | "countProbes">;
     onCommit(action: (changes: readonly Change[]) => void): void;
@@ -90,7 +91,7 @@ export function nodeGrower(
 type SupplyNow = () => Supply | undefined;
 
 function blocks(
-  { config, served }: GrowingNode,
+  { owner, served }: GrowingNode,
   given: GivenPool,
   joined: ClusterPart["joined"],
 ): SupplyNow {
@@ -104,7 +105,7 @@ function blocks(
         node: served.recorded.nodeName,
         joined: now,
         given,
-        record: (signal) => poolRecord(config, given, signal),
+        record: owner,
         holdings: () => holdingsOf(served.recorded),
         certain,
       });
@@ -116,14 +117,14 @@ function blocks(
 
 /** What a node has that is closed may be another's soon. */
 function interfaces(
-  { config, served }: GrowingNode,
+  { owner, served }: GrowingNode,
   given: GivenPool,
   closed: () => string | undefined,
 ): SupplyNow {
   const supply = interfaceSupply({
     served: () => served.recorded,
     given,
-    record: (signal) => interfaceRecord(config, given, signal),
+    owner,
   });
   return () => (closed() === undefined ? supply : undefined);
 }

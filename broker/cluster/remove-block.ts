@@ -18,11 +18,10 @@ import type { PoolFile } from "#state/pool-file.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import { cloudMachine, joinedNow } from "./add-block.ts";
-import type { Exclusively } from "./one-at-a-time.ts";
+import type { Exclusively } from "#core/one-at-a-time.ts";
 import type { ClusterPart } from "./join-cluster.ts";
 import { parseBlock } from "./new-block.ts";
 import type { GrowingNode } from "./node-grower.ts";
-import { poolRecord } from "./pool-record.ts";
 
 type Node = GrowingNode & {
   readonly signal: AbortSignal;
@@ -69,9 +68,6 @@ export function blockRemover(
   };
 }
 
-const recordOf = ({ config, pool, services }: Node, signal: AbortSignal) =>
-  poolRecord(config, { pool, space: services.ledger.space }, signal);
-
 async function remove(
   node: Node,
   membership: Membership | undefined,
@@ -79,10 +75,10 @@ async function remove(
 ): Promise<RemovalAnswer> {
   const block = parseBlock(text);
   const subnet = formatPrefix(block);
-  const record = recordOf(node, node.signal);
+  const record = node.owner;
   refuseImpossible(node, await record.read(), block);
   if (membership !== undefined) joinedNow(membership);
-  if (!dryRun) await record.edit((before) => drainBlock(before, block));
+  if (!dryRun) await record.change((before) => drainBlock(before, block));
   const removed = dryRun
     ? isUnused(node, membership, block)
     : await finish(node, membership, block);
@@ -104,7 +100,7 @@ function refuseImpossible({ services }: Node, file: PoolFile, block: Prefix): vo
   const reserved = [...services.ledger.reservations.all()].find(({ ip }) => containsIp(block, ip));
   if (reserved !== undefined)
     throw new BrokerError("object-in-use", `${reserved.ip} of ${subnet} is reserved`, {
-      hint: `run cocoon-net unreserve ${reserved.ip} first`,
+      hint: `run cocoon-net reserve --remove ${reserved.ip} first`,
     });
 }
 
@@ -133,13 +129,13 @@ async function finish(
   const subnet = formatPrefix(block);
   const joined = membership && joinedNow(membership);
   const signal = AbortSignal.any([node.signal, joined?.ended ?? node.signal]);
-  const record = recordOf(node, signal);
+  const record = node.owner;
   const file = await record.read();
   const held = furtherBlock(holdingsOf(file), block);
   if (!held || !isBeingRemoved(held) || !isUnused(node, membership, block)) return false;
-  await record.edit((before) => closeBlocks(before, [block]));
+  await record.change((before) => closeBlocks(before, [block]));
   if (!isUnused(node, membership, block)) {
-    await record.edit((before) => openBlocks(before, [block]));
+    await record.change((before) => openBlocks(before, [block]));
     return false;
   }
   if (joined === undefined) await detach(file, block, signal);
@@ -152,7 +148,7 @@ async function finish(
     await detach(file, block, signal);
     await freeBlocks(joined.central, member, own);
   }
-  await record.edit((before) => forgetBlocks(before, [block]));
+  await record.change((before) => forgetBlocks(before, [block]));
   node.telemetry.record({ event: "pool.shrunk", blocks: [subnet] });
   return true;
 }

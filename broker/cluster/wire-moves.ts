@@ -16,11 +16,11 @@ import { readDepartures } from "#cluster/moves/departures.ts";
 import { readPeer } from "#cluster/peers.ts";
 import { openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import type { Config } from "#config/load.ts";
-import { type PoolPaths, changePoolFile } from "#state/change-pool-file.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import type { Keeper } from "#broker/keeper.ts";
 import type { Health, ProblemReport } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
+import type { AddressOwner } from "#broker/addresses/owner.ts";
 import type { MovesLedger } from "./address-steps.ts";
 import { keepClusterNames } from "./cluster-names.ts";
 import type { ClusterReservations } from "./cluster-reservations.ts";
@@ -46,9 +46,10 @@ const [MOVED, LATE, MISSING, NOT_FETCHED] = [
 const MAX_REPORTS = 8;
 
 export interface MovingNode {
-  readonly config: Pick<Config, "follow"> & PoolPaths;
+  readonly config: Pick<Config, "follow">;
   readonly recorded: PoolFile;
   readonly pool: Pool;
+  readonly owner: Pick<AddressOwner, "write" | "settle">;
   readonly services: {
     readonly ledger: Ledger;
     readonly leasing: MovesLedger;
@@ -196,7 +197,6 @@ function ownMoves(
     node,
     leasing: host.services.leasing,
     mirror: parts.mirror,
-    changePool: async (change) => void (await changePoolFile(host.config, change)),
     hasJustLeft: (mac) => departures.hasJustLeft(mac),
     ahead: () => host.clock.ahead(),
     tell(event) {

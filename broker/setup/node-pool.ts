@@ -23,10 +23,14 @@ export async function readServedPool(path: string): Promise<PoolFile> {
 }
 
 /** A pool that is being made or taken away may list addresses that are not ours any more. */
-function refuseUnfinished(file: PoolFile): PoolFile {
+export function isUnfinished(file: PoolFile): boolean {
   const state = provisioningOf(file)?.state;
-  if (state !== "provisioning" && state !== "removing") return file;
-  const command = state === "provisioning" ? "init" : "teardown";
+  return state === "provisioning" || state === "removing";
+}
+
+function refuseUnfinished(file: PoolFile): PoolFile {
+  if (!isUnfinished(file)) return file;
+  const command = provisioningOf(file)?.state === "provisioning" ? "init" : "teardown";
   throw new BrokerError(
     "provisioning-unfinished",
     `cocoon-net ${command} of this node was interrupted, so its addresses cannot be used yet`,

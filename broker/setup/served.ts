@@ -14,20 +14,19 @@ import {
 import { webListenerOf } from "#config/web-settings.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
+import type { ServedAddresses } from "#broker/addresses/served-addresses.ts";
 import { leftOut } from "#state/left-out.ts";
 import { type PoolChange, poolChanges } from "#state/pool-changes.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { readServedPool } from "./node-pool.ts";
 import { RELOADED, poolFileChanges } from "./pool-file-changes.ts";
 
-type Addresses = Pick<PoolFile, "ips" | "blocks" | "away" | "extra">;
+const ADDRESSES = ["ips", "blocks", "away", "extra"] as const;
 
 export interface Served {
   /** To be read at each use: a reload replaces both. */
   readonly config: Config;
   readonly recorded: PoolFile;
-  /** Goes by these addresses from now on, which `file` lists but for some; answers whether they are others than before. */
-  takeAddresses(wanted: Addresses, file: Addresses): boolean;
   /** For those who cannot read them at each use. */
   onChange(action: () => void): void;
   /** Where pool.json says other than what is served, in words. */
@@ -39,12 +38,14 @@ export interface Served {
 
 export function createServed(
   first: Pick<Served, "config" | "recorded"> &
-    Pick<Telemetry, "log"> & { readonly health: Pick<Health, "warn" | "clear"> },
+    Pick<Telemetry, "log"> & {
+      readonly health: Pick<Health, "warn" | "clear">;
+      /** Absent where the addresses never change. */
+      readonly addresses?: Pick<ServedAddresses, "file" | "listed" | "onChange">;
+    },
 ): Served {
-  const { log, health } = first;
+  const { log, health, addresses } = first;
   let { config, recorded } = first;
-  /** The addresses as pool.json lists them. */
-  let listed: Addresses = recorded;
   const actions: (() => void)[] = [];
   let served = withSettings(recorded, config);
   tellLeftOut();
@@ -100,10 +101,16 @@ export function createServed(
     for (const text of await differences()) log.warn(`pool.json: ${text}`);
   }
 
-  const differences = () => {
-    const { ips, blocks, away } = listed;
-    return poolFileChanges({ ...recorded, ips, blocks, away }, config.poolFile);
-  };
+  const differences = () =>
+    poolFileChanges(withThese(ADDRESSES, recorded, addresses?.listed ?? recorded), config.poolFile);
+
+  addresses?.onChange((changes) => {
+    recorded = withThese(ADDRESSES, recorded, addresses.file);
+    served = withSettings(recorded, config);
+    if (changes.length === 0) return;
+    log.info(`pool.json: ${changes.map(changeInWords).join(", ")}`);
+    for (const action of actions) action();
+  });
 
   return {
     get config() {
@@ -114,17 +121,6 @@ export function createServed(
     },
     settings: () => settingsInForce(config, recorded),
     differences,
-    takeAddresses({ ips, blocks, away, extra }, file) {
-      listed = file;
-      const before = recorded;
-      recorded = { ...recorded, ips, blocks, away, extra };
-      served = withSettings(recorded, config);
-      const changes = poolChanges(before, recorded);
-      if (changes.length === 0) return false;
-      log.info(`pool.json: ${changes.map(changeInWords).join(", ")}`);
-      for (const action of actions) action();
-      return true;
-    },
     onChange: (action) => void actions.push(action),
     reload: (readConfig) =>
       takeUp(readConfig).catch((thrown: unknown) => {

@@ -11,7 +11,7 @@ import type { Config } from "#config/load.ts";
 import { endAll } from "#broker/leasing/end-leases.ts";
 import { blockAdder, type AddBlock } from "#broker/cluster/add-block.ts";
 import { withClusterNames } from "#broker/cluster/cluster-reservations.ts";
-import { oneAtATime } from "#broker/cluster/one-at-a-time.ts";
+import { oneAtATime } from "#core/one-at-a-time.ts";
 import { joinCluster, type ClusterNode, type ClusterPart } from "#broker/cluster/join-cluster.ts";
 import { nodeGrower, type GrowingNode } from "#broker/cluster/node-grower.ts";
 import { nodeReclaimer } from "#broker/cluster/node-reclaimer.ts";
@@ -82,7 +82,7 @@ export async function wireCluster(parts: ClusterParts, signal: AbortSignal): Pro
           },
           store,
         );
-  const growing = { config, served, pool, services, health, telemetry };
+  const growing = { config, served, pool, owner: parts.owner, services, health, telemetry };
   const grower = nodeGrower(growing, membership);
   const reclaimer =
     store !== undefined && config.reclaimer

@@ -38,8 +38,8 @@ import { deleteFlows } from "#broker/linux/conntrack/delete-flows.ts";
 import { namespaceId } from "#broker/linux/evidence/namespace-id.ts";
 import { openTables } from "#broker/linux/nftables.ts";
 import { openPortKernel } from "#broker/linux/ports/open-port-kernel.ts";
-import type { ServedPool } from "#broker/setup/address-keeper.ts";
-import { blocksOf, poolOf, readServedPool } from "#broker/setup/node-pool.ts";
+import { ServedAddresses } from "#broker/addresses/served-addresses.ts";
+import { blocksOf, readServedPool } from "#broker/setup/node-pool.ts";
 import { type Served, createServed } from "#broker/setup/served.ts";
 import { createTelemetry } from "#broker/telemetry/telemetry.ts";
 import { type Services, type ServicesOptions, createServices } from "./assemble.ts";
@@ -63,7 +63,7 @@ interface Adapters
 export interface Host extends Omit<ServicesOptions, keyof Adapters>, Adapters {
   readonly config: Config & GuardSettings;
   readonly clock: SteadyClock;
-  readonly pool: ServedPool;
+  readonly addresses: ServedAddresses;
   readonly signal: AbortSignal;
   /** When the broker was started, by its clock. */
   readonly since: Millis;
@@ -106,11 +106,11 @@ export async function open(
   opened.use(takeInstanceLock(config.brokerLockPath));
   opened.use(takePidFile(config.stateDir, telemetry.log));
   const recorded = await readServedPool(config.poolFile);
-  const pool: ServedPool = { ...poolOf(recorded) };
+  const addresses = new ServedAddresses(recorded, () => services.ledger.leases());
   await storeGuards(config, health);
   notifier.status("reading the ledger");
   const adapters = await openAdapters(config, clock, health, signal, opened);
-  const served = createServed({ config, recorded, log: telemetry.log, health });
+  const served = createServed({ config, recorded, addresses, log: telemetry.log, health });
   const bootId = readBootId();
   const parts = {
     ...adapters,
@@ -119,12 +119,12 @@ export async function open(
     signal,
     clock,
     bootId,
-    pool,
+    pool: addresses.pool,
     health,
     telemetry,
     decorate,
   };
-  const services = createServices(parts);
+  const services: Services = createServices(parts);
   const history = opened.use(
     openHistory({
       ...parts,
@@ -133,7 +133,7 @@ export async function open(
       stateOf: (lease) => services.bridge.stateOf(lease),
     }),
   );
-  return { ...parts, since, notifier, recorded, served, services, history, opened };
+  return { ...parts, since, notifier, recorded, addresses, served, services, history, opened };
 }
 
 /** A full disk must not stop the broker from starting. */

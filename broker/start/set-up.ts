@@ -10,7 +10,7 @@ import { watchFolders } from "#broker/linux/evidence/folder-watch.ts";
 import { trimHeap } from "#broker/linux/libc.ts";
 import { type KernelChange, openWatch } from "#broker/linux/netlink/watch.ts";
 import { processMemoryKeeper } from "#broker/process/gc.ts";
-import { createAddressKeeper } from "#broker/setup/address-keeper.ts";
+import { createAddressOwner } from "#broker/addresses/owner.ts";
 import { createConflists } from "#broker/setup/conflist-keeper.ts";
 import { gatewayOf } from "#broker/setup/node-pool.ts";
 import type { Task } from "#broker/task.ts";
@@ -47,7 +47,8 @@ export async function setUp(host: Host): Promise<ReadyNode> {
     bridge: config.bridge,
     gatewayOf: (ip) => gatewayOf(served.recorded, ip),
   });
-  const cluster = await wireCluster({ ...host, ...network }, signal);
+  const owner = ownAddresses(host, network);
+  const cluster = await wireCluster({ ...host, ...network, owner }, signal);
   const allocators = createAllocators(host, services, cluster, () => network.holders.catchUp());
   const dhcp = await openDhcp(host, network, allocators.vms);
   const conflists = keepConflists(host, network);
@@ -59,7 +60,7 @@ export async function setUp(host: Host): Promise<ReadyNode> {
     dhcp.server,
     services.commits,
     network.keeper,
-    keepAddresses(host, network),
+    owner,
     guards,
     network.holders,
     ...dhcp.tasks,
@@ -120,23 +121,21 @@ function sweepLeases({ services, kernel, served }: Host): Task {
   });
 }
 
-function keepAddresses(host: Host, { keeper, uplinks }: Network): Task {
-  const { ledger, trouble, onCommit } = host.services;
-  const addresses = createAddressKeeper({
-    ...host,
-    trouble,
-    leases: () => ledger.leases(),
+const ownAddresses = (host: Host, { keeper, uplinks }: Network) =>
+  createAddressOwner({
+    paths: host.config,
+    addresses: host.addresses,
     async setUp() {
       await keeper.apply();
       // A guest agent's route would deliver to the node what is for its VMs.
       await uplinks?.begin(host.signal);
     },
     follow: host.opened.use(watchFolders()).follow,
+    onCommit: host.services.onCommit,
+    health: host.health,
     log: host.telemetry.log,
+    trouble: host.services.trouble,
   });
-  onCommit((changes) => addresses.note(changes));
-  return addresses;
-}
 
 const keepConflists = (host: Host, { mtu }: Network): Keeper =>
   createConflists({

@@ -23,7 +23,7 @@ import {
 export interface PoolRecord {
   read(): Promise<PoolFile>;
   /** Resolves when the broker gives addresses as the file says. */
-  edit(change: (holdings: Holdings) => Holdings): Promise<void>;
+  change(change: (holdings: Holdings) => Holdings): Promise<unknown>;
 }
 
 export interface Growing {
@@ -45,12 +45,12 @@ const REFUSED = ["cloud-conflict", "cloud-limit"];
  */
 export async function join(growing: Growing, blocks: readonly Prefix[]): Promise<void> {
   const { record, hands, signal } = growing;
-  await record.edit((before) => addBlocks(before, blocks));
+  await record.change((before) => addBlocks(before, blocks));
   const refusal = await hands
     .give(await machineWith(growing, blocks), signal)
     .then(() => undefined, refusalOf);
   const there = await onMachine(growing, blocks);
-  await record.edit((before) => openBlocks(before, there));
+  await record.change((before) => openBlocks(before, there));
   const lacking = blocks.filter((block) => !there.includes(block));
   if (lacking.length === 0) return;
   await part(growing, await close(growing, lacking));
@@ -69,7 +69,7 @@ export async function leave(
 ): Promise<readonly Prefix[]> {
   const going = await close(growing, blocks);
   const staying = blocks.filter((block) => !going.includes(block));
-  if (staying.length > 0) await growing.record.edit((before) => openBlocks(before, staying));
+  if (staying.length > 0) await growing.record.change((before) => openBlocks(before, staying));
   await part(growing, going);
   return going;
 }
@@ -79,7 +79,7 @@ async function close(
   { record, isUnused }: Growing,
   blocks: readonly Prefix[],
 ): Promise<readonly Prefix[]> {
-  await record.edit((before) => closeBlocks(before, blocks));
+  await record.change((before) => closeBlocks(before, blocks));
   return blocks.filter(isUnused);
 }
 
@@ -100,7 +100,7 @@ async function takeAway(growing: Growing, blocks: readonly Prefix[]): Promise<vo
   await hands.take(await machineWith(growing, blocks), signal);
   const left = await onMachine(growing, blocks);
   if (left.length > 0) throw unlike(left, "is still");
-  await record.edit((before) => forgetBlocks(before, blocks));
+  await record.change((before) => forgetBlocks(before, blocks));
 }
 
 /**

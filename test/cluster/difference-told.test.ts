@@ -1,81 +1,27 @@
 // What a node tells people of the central store: events, and warnings in `status`.
 
-import { join } from "node:path";
 import { expect, test } from "vitest";
 import { ip } from "#core/address/address.ts";
-import { Ledger } from "#core/ledger/ledger.ts";
-import { BOOT, pool } from "#test/core/lease-fixtures.ts";
-import { loadConfig } from "#config/load.ts";
-import { joinCluster } from "#broker/cluster/join-cluster.ts";
-import { systemClock } from "#service/system-clock.ts";
-import { Health } from "#broker/telemetry/health.ts";
 import { createTelemetry } from "#broker/telemetry/telemetry.ts";
-import { blankPool } from "#state/pool-file.ts";
 import { CONFIG } from "#test/kit/central-store.ts";
-import { leasingOn } from "#test/kit/leasing-on.ts";
 import { type SmallCluster, smallCluster } from "#test/kit/small-cluster.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
+import { joinedNode } from "#test/kit/joined-node.ts";
 
 /** Node `one` becomes a member, and has time until it ends to tell what it sees. */
 async function memberOf(cluster: SmallCluster) {
   await using undo = new AsyncDisposableStack();
   const folder = undo.use(await temporaryFolder());
-  const ledger = new Ledger();
-  const health = new Health();
   let log = "";
   const telemetry = createTelemetry({
     level: "info",
     now: Date.now,
     destination: { write: (line) => void (log += line) },
   });
-  const host = {
-    config: {
-      stateDir: folder.path,
-      poolFile: join(folder.path, "pool.json"),
-      provisioningLockPath: join(folder.path, "provisioning.lock"),
-      rejoin: false,
-      follow: false,
-    },
-    recorded: {
-      ...blankPool,
-      platform: "local",
-      nodeName: "one",
-      subnet: "10.1.7.0/24",
-      gateway: ip("10.1.7.1"),
-      dnsServers: [],
-      dropInternalAccess: false,
-      dropCIDRs: [],
-      updatedAt: "",
-    },
-    pool: pool("10.1.7.0/24"),
-    services: {
-      ledger,
-      leasing: leasingOn(ledger),
-      onCommit: () => undefined,
-    },
-    end: async () => undefined,
-    clock: { ...systemClock, ahead: () => 0 },
-    bootId: BOOT,
-    health,
-    telemetry,
-  } as const;
+  const { part, health } = await joinedNode(cluster.address, folder.path, "local", telemetry);
   const stop = new AbortController();
-  const flags = { stateDir: folder.path };
-  const config = await loadConfig({ flags, environment: {}, readFile: () => undefined });
-  const never = () => expect.unreachable("nothing moves");
-  const ports = {
-    isPresent: () => false,
-    watch: () => undefined,
-    macOnPort: never,
-    isNewcomer: never,
-    portName: never,
-    ranJustBefore: () => [],
-    left: never,
-    arrived: never,
-  };
-  const served = { config, recorded: host.recorded, onChange: () => undefined };
-  const running = (await joinCluster({ ...host, served, ports }, cluster.address)).run(stop.signal);
+  const running = part.run(stop.signal);
   undo.defer(() => running);
   undo.defer(() => stop.abort());
   const held = undo.move();

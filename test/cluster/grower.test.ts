@@ -44,7 +44,7 @@ async function growerOn(
     node: NODE,
     joined: { central, member: { ...member, cluster: "", singles: [] }, ended },
     given,
-    record: () => record,
+    record,
     holdings: () => holdingsOf(node.cloud.pool!),
     certain: new Set(),
   });

@@ -47,15 +47,15 @@ export async function fillingNode(options: NodeOptions = {}): Promise<FillingNod
         supply: interfaceSupply({
           served: pool,
           given: { space },
-          record: () => ({
+          owner: {
             read: async () => pool(),
-            edit: (change) =>
+            changeFile: (change) =>
               call(async () => {
                 const next = change(pool());
                 cloud.state.file = formatPoolFile(next);
                 return next;
               }),
-          }),
+          },
         }),
         work: {
           signal,

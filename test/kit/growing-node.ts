@@ -141,7 +141,7 @@ function mortal(
     member,
     record: {
       read: async () => poolOf(),
-      edit: (change) =>
+      change: (change) =>
         call(async () => {
           const next = editHoldings(change)(poolOf());
           cloud.pool = parsePoolFile(formatPoolFile(next), "pool.json");

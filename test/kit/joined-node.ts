@@ -9,20 +9,27 @@ import { Health } from "#broker/telemetry/health.ts";
 import { loadConfig } from "#config/load.ts";
 import { systemClock } from "#service/system-clock.ts";
 import { blankPool } from "#state/pool-file.ts";
-import { BOOT, pool } from "#test/core/lease-fixtures.ts";
+import { BOOT } from "#test/core/lease-fixtures.ts";
 import { leasingOn } from "./leasing-on.ts";
+import { ownedAddresses } from "./owned-addresses.ts";
 import { quietTelemetry } from "./services-on.ts";
 
 const never = () => expect.unreachable("nothing moves");
-const telemetry = quietTelemetry();
+const quiet = quietTelemetry();
 
-export async function joinedNode(address: string, stateDir: string, platform: Platform) {
+export async function joinedNode(
+  address: string,
+  stateDir: string,
+  platform: Platform,
+  telemetry = quiet,
+) {
   const ledger = new Ledger();
   const health = new Health();
   const flags = { stateDir };
   const config = await loadConfig({ flags, environment: {}, readFile: () => undefined });
   const recorded = {
     ...blankPool,
+    ips: undefined,
     platform,
     nodeName: "one",
     subnet: "10.1.7.0/24",
@@ -32,12 +39,14 @@ export async function joinedNode(address: string, stateDir: string, platform: Pl
     dropCIDRs: [],
     updatedAt: "",
   };
+  const { owner, addresses } = await ownedAddresses(stateDir, recorded, { ledger });
   const part = await joinCluster(
     {
       config,
       recorded,
       served: { config, recorded, onChange: () => undefined },
-      pool: pool("10.1.7.0/24"),
+      pool: addresses.pool,
+      owner,
       services: { ledger, leasing: leasingOn(ledger), onCommit: () => undefined },
       ports: {
         isPresent: () => false,

@@ -12,6 +12,7 @@ import type { Identity } from "#core/cluster/membership.ts";
 import type { CloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import type { Store } from "#cluster/store.ts";
 import { type PoolFile, blankPool } from "#state/pool-file.ts";
+import { editHoldings } from "#state/pool-holdings.ts";
 import type { TestCluster } from "./central-store.ts";
 import { type Joined, joinAs } from "./join-as.ts";
 import { leasingOn } from "./leasing-on.ts";
@@ -35,7 +36,7 @@ export interface MovingNode {
   /** Begins anew on that, or on another pool.json; resolves when it is registered. */
   start(pool?: PoolFile): Promise<void>;
   awaits(mac: Mac): boolean;
-  /** Serves what pool.json listed until now, as each broker does for a moment. */
+  /** Serves what pool.json listed until now, as a broker does while the file is unfinished. */
   fallBehind(isBehind: boolean): void;
   /** As init does, which changes pool.json itself. */
   lockPool(isLocked: boolean): void;
@@ -122,10 +123,14 @@ export async function startMovingNode(
       node: name,
       leasing: { ledger, submit: (verb, decide) => mortal(leasing.submit(verb, decide)) },
       pool,
-      async changePool(change) {
-        if (isLocked) throw new BrokerError("already-running", "another init holds the lock");
-        const next = change(file);
-        if (next !== undefined) await mortal(Promise.resolve(write(next)));
+      owner: {
+        async write(change) {
+          if (isLocked) throw new BrokerError("already-running", "another init holds the lock");
+          const next = editHoldings(change)(file);
+          if (next !== file) await mortal(Promise.resolve(write(next)));
+          return next;
+        },
+        settle: async () => undefined,
       },
       mirror: { note: () => undefined },
       ownInCloud: (ips) => ownInCloud(hands, { node: name, machine }, ips),
