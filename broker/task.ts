@@ -36,20 +36,6 @@ export const after = (first: Promise<void>, task: Task): Task => ({
   },
 });
 
-/** Waits that long or until the signal aborts; never rejects. */
-export function pause(milliseconds: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) return resolve();
-    const end = () => {
-      clearTimeout(timer);
-      signal.removeEventListener("abort", end);
-      resolve();
-    };
-    const timer = setTimeout(end, milliseconds);
-    signal.addEventListener("abort", end, { once: true });
-  });
-}
-
 /** For work that nobody awaits, and after which nothing is sound: its error ends the process, whatever Node is told to do. */
 export function endProcess(thrown: unknown): void {
   setImmediate(() => {
