@@ -13,6 +13,7 @@ import type { Closed } from "#core/ports.ts";
 import { SECOND } from "#core/time.ts";
 import { isOfPool, poolSize } from "#core/space/pool.ts";
 import { furtherPrefixes, hostedAddresses, isInService } from "#core/holdings/holdings.ts";
+import { isServed } from "#core/ledger/static-hosts.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import { openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
@@ -33,7 +34,7 @@ import { copyProblems } from "./problem-copy.ts";
 import { RESTORED, openSelfFence } from "./self-fence.ts";
 import { type SetupSource, copySetup } from "./setup-copy.ts";
 import { StoreLink } from "./store-link.ts";
-import { type Moving, type MovingNode, wireMoves } from "./wire-moves.ts";
+import { type Moving, type MovingNode, wireMoves } from "#broker/moves/wire-moves.ts";
 
 export interface ClusterNode extends MovingNode {
   readonly config: MovingNode["config"] & Pick<Config, "stateDir" | "rejoin">;
@@ -47,6 +48,7 @@ export interface ClusterNode extends MovingNode {
 export interface ClusterPart extends Membership {
   readonly closed: Closed;
   readonly moving: Moving;
+  readonly storeLink: StoreLink;
   /** As `status` shows it. */
   view(): ClusterStatus;
   /** What was noted may have been undone: the store is read before it is written to. */
@@ -166,7 +168,8 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
       const isNew = selfFence.closed() !== message;
       if (!(await selfFence.lost(message, isSetAside))) return false;
       if (isNew) telemetry.record({ event: "node.over", node, reason: message });
-      await host.end([...services.ledger.leases()].filter(({ ip }) => isOfPool(host.pool, ip)));
+      const { ledger } = services;
+      await host.end([...ledger.leases()].filter(({ ip }) => isServed(ledger, host.pool, ip)));
       return host.config.rejoin;
     },
     joined({ epoch }) {
@@ -186,6 +189,7 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
   return {
     ...membership,
     moving,
+    storeLink,
     run: (signal) =>
       runTasks([membership, problems, ...moving.tasks], signal).catch((thrown: unknown) =>
         Promise.reject(asError(asError(thrown).cause)),

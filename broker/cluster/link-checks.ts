@@ -11,7 +11,7 @@ import { servedBlocks } from "#core/holdings/holdings.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
-import type { MovesLedger } from "./address-steps.ts";
+import type { MovesLedger } from "#broker/moves/address-steps.ts";
 
 export interface LinkChecks {
   /** The proof that the machine which wrote the state folder still runs elsewhere. `before`: that machine's address. */

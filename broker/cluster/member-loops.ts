@@ -11,7 +11,7 @@ import type { Member } from "#cluster/registration.ts";
 import type { StoreUsage } from "#cluster/store-usage.ts";
 import { pause } from "#io/wait.ts";
 import { MemberReconciler, type ReconcilerOptions } from "./member-reconciler.ts";
-import type { Moves } from "./moves.ts";
+import type { Moves } from "#broker/moves/moves.ts";
 import { sweepPage } from "./stale-records.ts";
 import type { Connected, StoreLink } from "./store-link.ts";
 

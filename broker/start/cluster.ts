@@ -9,13 +9,12 @@ import { isCloud } from "#core/platforms.ts";
 import type { Gate } from "#broker/leasing/gate.ts";
 import type { Config } from "#config/load.ts";
 import { endAll } from "#broker/leasing/end-leases.ts";
-import { blockAdder, type AddBlock } from "#broker/cluster/add-block.ts";
-import { withClusterNames } from "#broker/cluster/cluster-reservations.ts";
+import { blockAdder, type AddBlock } from "#broker/addresses/add-block.ts";
+import { withClusterNames } from "#broker/moves/cluster-reservations.ts";
 import { oneAtATime } from "#core/one-at-a-time.ts";
-import { joinCluster, type ClusterNode, type ClusterPart } from "#broker/cluster/join-cluster.ts";
-import { nodeGrower, type GrowingNode } from "#broker/cluster/node-grower.ts";
-import { nodeReclaimer } from "#broker/cluster/node-reclaimer.ts";
-import { type BlockRemover, blockRemover } from "#broker/cluster/remove-block.ts";
+import type { ClusterNode, ClusterPart } from "#broker/cluster/join-cluster.ts";
+import { nodeGrower } from "#broker/addresses/node-grower.ts";
+import { type BlockRemover, blockRemover } from "#broker/addresses/remove-block.ts";
 import { linkWitness } from "#broker/linux/evidence/link-question.ts";
 import { openLinks } from "#broker/linux/links.ts";
 import type { Netlink } from "#broker/linux/netlink/netlink.ts";
@@ -24,19 +23,22 @@ import type { PortKernel } from "#broker/node/port-kernel.ts";
 import type { PeerRoutes } from "#broker/peers/peer-routes.ts";
 import type { Services } from "#broker/start/assemble.ts";
 import type { Task } from "#broker/task.ts";
+import type { AddressOwner } from "#broker/addresses/owner.ts";
+import type { ServedAddresses } from "#broker/addresses/served-addresses.ts";
 import { movePorts } from "./move-ports.ts";
 
-type ClusterParts = Omit<ClusterNode, "end" | "ports" | "link"> &
-  GrowingNode & {
-    readonly config: Pick<
-      Config,
-      "store" | "reclaimer" | "bridge" | "kubernetes" | "nodeName" | "rangeCheck"
-    >;
-    readonly services: Services;
-    readonly kernel: PortKernel;
-    readonly netlink: Netlink;
-    readonly peerRoutes: PeerRoutes;
-  };
+type ClusterParts = Omit<ClusterNode, "end" | "ports" | "link"> & {
+  readonly addresses: ServedAddresses;
+  readonly owner: AddressOwner;
+  readonly config: Pick<
+    Config,
+    "store" | "reclaimer" | "bridge" | "kubernetes" | "nodeName" | "rangeCheck" | "warmAddresses"
+  >;
+  readonly services: Services;
+  readonly kernel: PortKernel;
+  readonly netlink: Netlink;
+  readonly peerRoutes: PeerRoutes;
+};
 
 interface Cluster extends Gate {
   readonly membership: ClusterPart | undefined;
@@ -47,7 +49,7 @@ interface Cluster extends Gate {
 }
 
 export async function wireCluster(parts: ClusterParts, signal: AbortSignal): Promise<Cluster> {
-  const { config, served, pool, services, clock, health, telemetry, recorded } = parts;
+  const { config, addresses, owner, services, clock, health, telemetry, recorded } = parts;
   const { store } = config;
   const end: ClusterNode["end"] = (leases) =>
     endAll(
@@ -72,7 +74,9 @@ export async function wireCluster(parts: ClusterParts, signal: AbortSignal): Pro
   const membership =
     store === undefined
       ? undefined
-      : await joinCluster(
+      : await (
+          await import("#broker/cluster/join-cluster.ts")
+        ).joinCluster(
           {
             ...parts,
             end,
@@ -82,25 +86,30 @@ export async function wireCluster(parts: ClusterParts, signal: AbortSignal): Pro
           },
           store,
         );
-  const growing = { config, served, pool, owner: parts.owner, services, health, telemetry };
-  const grower = nodeGrower(growing, membership);
+  const { ledger } = services;
+  const onCommit = (action: () => void): void => services.onCommit(action);
+  const node = { addresses, owner, ledger, membership, health, telemetry, signal };
+  const grower = nodeGrower({ ...node, warmAddresses: config.warmAddresses, onCommit });
   const reclaimer =
     store !== undefined && config.reclaimer
-      ? nodeReclaimer({ node: recorded.nodeName, clock, telemetry }, store)
+      ? (await import("#broker/cluster/node-reclaimer.ts")).nodeReclaimer(
+          { node: recorded.nodeName, clock, telemetry },
+          store,
+        )
       : undefined;
   const hostAddresses = async (): Promise<readonly string[]> =>
     (await openLinks(parts.netlink).observe()).flatMap(({ addresses }) =>
       addresses.map(({ ip, length }) => `${ip}/${length}`),
     );
-  const exclusively = grower?.exclusively.bind(grower) ?? oneAtATime();
-  const remover = blockRemover({ ...growing, signal }, membership, exclusively);
+  const exclusively = grower?.exclusively ?? oneAtATime();
+  const remover = blockRemover(node, exclusively);
   return {
     membership,
     closed: (membership ?? kubernetes)?.closed ?? (() => undefined),
     elsewhere: membership?.moving,
     reservations: (local) => withClusterNames(local, membership?.moving.reservations),
     stopped: kubernetes?.revoked,
-    addBlock: blockAdder({ ...growing, signal, hostAddresses }, membership, exclusively),
+    addBlock: blockAdder({ ...node, isPod: config.kubernetes, hostAddresses }, exclusively),
     removeBlock: remover.remove,
     tasks: [membership, kubernetes, peerRoutes, grower, remover, reclaimer].filter(
       (task) => task !== undefined,

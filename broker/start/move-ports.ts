@@ -10,7 +10,7 @@ import {
 import { BoundedMap } from "#core/bounded-map.ts";
 import { isOfContainer } from "#core/ledger/lease.ts";
 import type { Millis } from "#core/time.ts";
-import type { MovePorts } from "#broker/cluster/move-ports.ts";
+import type { MovePorts } from "#broker/moves/move-ports.ts";
 import type { PortKernel } from "#broker/node/port-kernel.ts";
 import type { Services } from "./assemble.ts";
 

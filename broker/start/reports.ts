@@ -4,7 +4,7 @@ import { statfs } from "node:fs/promises";
 import type { StatusAnswer } from "#api/contract.ts";
 import type { Problem } from "#api/problems.ts";
 import { poolView } from "#broker/api/views.ts";
-import { howToEnlarge } from "#broker/cluster/new-block.ts";
+import { howToEnlarge } from "#broker/addresses/new-block.ts";
 import { identityOf } from "#broker/setup/node-pool.ts";
 import { observe } from "#broker/telemetry/metric-sources.ts";
 import { type ProblemSources, listProblems } from "#broker/telemetry/problems.ts";

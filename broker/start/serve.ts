@@ -10,7 +10,7 @@ import { type MetricsListener, startMetricsListener } from "#broker/api/metrics-
 import { createReservationHandlers } from "#broker/api/reservation-handlers.ts";
 import { startApiServer } from "#broker/api/server.ts";
 import { poolView } from "#broker/api/views.ts";
-import { howToEnlarge } from "#broker/cluster/new-block.ts";
+import { howToEnlarge } from "#broker/addresses/new-block.ts";
 import { openControlSocket } from "#broker/cocoon/control-socket.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import { usageOf } from "#broker/reconcile/usage.ts";

@@ -1,8 +1,8 @@
 // A node's growth where its broker knows no cluster.
 
 import { expect, test } from "vitest";
-import { nodeGrower } from "#broker/cluster/node-grower.ts";
-import { poolOf } from "#broker/setup/node-pool.ts";
+import { nodeGrower } from "#broker/addresses/node-grower.ts";
+import { ServedAddresses } from "#broker/addresses/served-addresses.ts";
 import { Health } from "#broker/telemetry/health.ts";
 import { ip } from "#core/address/address.ts";
 import { Ledger } from "#core/ledger/ledger.ts";
@@ -29,18 +29,16 @@ test("a node that is to grow says so when it knows no cluster", () => {
     growing: true,
   } as const;
   const health = new Health();
-  const grower = nodeGrower(
-    {
-      config: { warmAddresses: 6 },
-      served: { recorded: withProvisioning(pool, growing) },
-      pool: poolOf(pool),
-      owner: { read: never, change: never, changeFile: never, write: never, settle: never },
-      services: { ledger: new Ledger(), onCommit: () => undefined },
-      health,
-      telemetry: quietTelemetry(),
-    },
-    undefined,
-  );
+  const grower = nodeGrower({
+    warmAddresses: 6,
+    addresses: new ServedAddresses(withProvisioning(pool, growing), () => []),
+    owner: { read: never, change: never, changeFile: never, write: never, settle: never },
+    ledger: new Ledger(),
+    onCommit: () => undefined,
+    membership: undefined,
+    health,
+    telemetry: quietTelemetry(),
+  });
   expect(grower).toBeUndefined();
   expect(health.warnings()).toEqual([expect.stringContaining("--store")]);
 });

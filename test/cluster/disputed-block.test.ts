@@ -5,7 +5,7 @@ import { type Ip, ip } from "#core/address/address.ts";
 import { parsePrefix } from "#core/address/prefix.ts";
 import type { Closed } from "#core/ports.ts";
 import { nodePool } from "#core/space/pool.ts";
-import { compareAddresses } from "#broker/cluster/moved-addresses.ts";
+import { compareAddresses } from "#broker/moves/moved-addresses.ts";
 import { createContainers } from "#broker/leasing/containers.ts";
 import { freeBlocks, markLeaving } from "#cluster/growth/further-blocks.ts";
 import { readBlocks } from "#cluster/registration.ts";

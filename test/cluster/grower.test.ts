@@ -2,8 +2,8 @@
 
 import { expect, test as plain } from "vitest";
 import { poolOf } from "#broker/setup/node-pool.ts";
-import { blockSupply } from "#broker/cluster/block-supply.ts";
-import { createGrower } from "#broker/cluster/grower.ts";
+import { blockSupply } from "#broker/addresses/block-supply.ts";
+import { createGrower } from "#broker/addresses/grower.ts";
 import type { CloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import type { Prefix } from "#core/address/prefix.ts";
 import { nextFree } from "#core/space/pool.ts";
@@ -28,7 +28,7 @@ async function growerOn(
   node: GrowingNode,
   { ended = signal, probes = () => 0, ...instead }: Circumstances = {},
 ) {
-  const { central, member, record, hands } = await node.start();
+  const { central, member, owner, hands } = await node.start();
   const space = new Space();
   const given = {
     get pool() {
@@ -44,7 +44,7 @@ async function growerOn(
     node: NODE,
     joined: { central, member: { ...member, cluster: "", singles: [] }, ended },
     given,
-    record,
+    owner,
     holdings: () => holdingsOf(node.cloud.pool!),
     certain: new Set(),
   });

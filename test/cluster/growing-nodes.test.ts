@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { formatPrefix } from "#core/address/prefix.ts";
 import { furtherPrefixes, isInService } from "#core/holdings/holdings.ts";
 import { reserveBlocks } from "#cluster/growth/further-blocks.ts";
-import { join, leave, resume } from "#cluster/growth/growth-saga.ts";
+import { attach, detach, resume } from "#broker/addresses/attach.ts";
 import type { Entry } from "#cluster/store.ts";
 import { cleanAudit } from "#test/provision/gke/node.ts";
 import { type GrowingNode, type GrowingNodes, growingNodes } from "#test/kit/growing-node.ts";
@@ -48,9 +48,9 @@ const rounds = fc.array(
 async function live(node: GrowingNode, { grow, shrink, pods, death }: Life): Promise<void> {
   const growing = await node.start(death);
   await resume(growing, new Set());
-  if (grow > 0) await join(growing, await reserveBlocks(growing.central, growing.member, grow));
+  if (grow > 0) await attach(growing, await reserveBlocks(growing.central, growing.member, grow));
   const open = furtherPrefixes(holdingsOf(node.cloud.pool!), isInService);
-  const leaving = leave(growing, open.slice(0, shrink));
+  const leaving = detach(growing, open.slice(0, shrink));
   const [one] = furtherPrefixes(holdingsOf(node.cloud.pool!), isInService);
   if (pods === "come" && one !== undefined) node.used.add(formatPrefix(one));
   if (pods === "go") node.used.clear();

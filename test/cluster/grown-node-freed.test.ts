@@ -9,7 +9,7 @@ import { systemClock } from "#service/system-clock.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { planForgetting } from "#cluster/forget-node.ts";
 import { reserveBlocks } from "#cluster/growth/further-blocks.ts";
-import { join as joinBlocks } from "#cluster/growth/growth-saga.ts";
+import { attach } from "#broker/addresses/attach.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import { readNodes } from "#cluster/read-nodes.ts";
 import { freeByHand } from "#cluster/reclaim/free-by-hand.ts";
@@ -107,7 +107,7 @@ async function grown(): Promise<Grown> {
   for (const other of ["two", "three"]) await joinAs(cluster, { node: other });
   await joinAs(cluster, { node: "one", subnet: "172.20.7.0/28" });
   const growing = await node.start();
-  await joinBlocks(growing, await reserveBlocks(growing.central, growing.member, 2));
+  await attach(growing, await reserveBlocks(growing.central, growing.member, 2));
   // An address has come from another node, and goes home.
   const guest = { subnet: "172.20.7.0/28", gateway: ip("172.20.7.1"), ips: [ip("172.20.7.9")] };
   const prefix = singlePrefix(ip("172.20.7.9"));

@@ -3,23 +3,23 @@
 import { expect, test as plain } from "vitest";
 import { formatPrefix } from "#core/address/prefix.ts";
 import { reserveBlocks, restoreBlocks } from "#cluster/growth/further-blocks.ts";
-import { type Growing, join, leave, resume } from "#cluster/growth/growth-saga.ts";
+import { attach, detach, resume } from "#broker/addresses/attach.ts";
 import { NODE, cleanAudit } from "#test/provision/gke/node.ts";
-import { type GrowingNode, OTHER, growingNodes } from "#test/kit/growing-node.ts";
+import { type Growing, type GrowingNode, OTHER, growingNodes } from "#test/kit/growing-node.ts";
 
 const test = plain.concurrent;
 
 async function grow(growing: Growing, count = 1): Promise<readonly string[]> {
   const blocks = await reserveBlocks(growing.central, growing.member, count);
-  await join(growing, blocks);
+  await attach(growing, blocks);
   return blocks.map(formatPrefix).toSorted();
 }
 
 /** Grows by two blocks at once, and gives the first of them back. */
 async function growAndShrink(growing: Growing): Promise<void> {
   const blocks = await reserveBlocks(growing.central, growing.member, 2);
-  await join(growing, blocks);
-  expect(await leave(growing, blocks.slice(0, 1))).toHaveLength(1);
+  await attach(growing, blocks);
+  expect(await detach(growing, blocks.slice(0, 1))).toHaveLength(1);
 }
 
 /** Store, pool.json and cloud have the same further blocks; answers which. */
@@ -71,10 +71,10 @@ test("a block stays, and gives addresses again, where somebody has just got one 
   const [node] = world.nodes;
   const growing = await node.start();
   const blocks = await reserveBlocks(growing.central, growing.member, 2);
-  await join(growing, blocks);
+  await attach(growing, blocks);
   const [gone, kept] = blocks.map(formatPrefix);
   node.used.add(kept ?? "");
-  expect((await leave(growing, blocks)).map(formatPrefix)).toEqual([gone]);
+  expect((await detach(growing, blocks)).map(formatPrefix)).toEqual([gone]);
   expect(await agreed(node)).toEqual([kept]);
 });
 
@@ -103,7 +103,7 @@ test("a block that another machine has in the cloud is named, given up, and anot
   const [ipCidrRange] = blocks.map(formatPrefix);
   const alias = { ipCidrRange, subnetworkRangeName: "cocoon-pods" };
   node.cloud.fake.change({ kind: "add-foreign-alias", instance: OTHER, alias });
-  await expect(join(growing, blocks)).rejects.toMatchObject({
+  await expect(attach(growing, blocks)).rejects.toMatchObject({
     code: "cloud-conflict",
     message: expect.stringContaining(OTHER),
   });
@@ -129,7 +129,7 @@ test("what somebody took away by hand, in the cloud or in the store, is there ag
   const growing = await node.start();
   const { central, member } = growing;
   const blocks = await reserveBlocks(central, member, 2);
-  await join(growing, blocks);
+  await attach(growing, blocks);
   const [ipCidrRange, forgotten] = [blocks.map(formatPrefix)[0], blocks[1] ?? expect.unreachable()];
   const alias = { ipCidrRange, subnetworkRangeName: "cocoon-pods" };
   node.cloud.fake.change({ kind: "remove-foreign-alias", instance: NODE, alias });
@@ -147,15 +147,15 @@ test("a block that was leaving when the store forgot it, and is another node's b
   const blocks = await reserveBlocks(growing.central, growing.member, 2);
   const [leaving, staying] = blocks;
   if (leaving === undefined || staying === undefined) return expect.unreachable("two blocks");
-  await join(growing, blocks);
+  await attach(growing, blocks);
   // The cloud has taken it away, and pool.json has it still.
   const dying = await one.start({ call: 5, when: "before" });
-  await expect(leave(dying, [leaving])).rejects.toThrow("killed");
+  await expect(detach(dying, [leaving])).rejects.toThrow("killed");
   const changes = blocks.map((prefix) => ({ key: world.cluster.keys.block(prefix) }));
   await world.cluster.store.transaction({ id: "put back", conditions: [], changes });
   const other = await two.start();
   await restoreBlocks(other.central, other.member, [leaving]);
-  await join(other, [leaving]);
+  await attach(other, [leaving]);
   await resume(await one.start(), new Set());
   expect(await agreed(one)).toEqual([formatPrefix(staying)]);
   expect(await agreed(two)).toEqual([formatPrefix(leaving)]);

@@ -2,7 +2,7 @@
 
 import { expect, test as plain } from "vitest";
 import { parseIp } from "#core/address/address.ts";
-import type { Supply, Work } from "#broker/cluster/supply.ts";
+import type { Supply, Work } from "#broker/addresses/supply.ts";
 import { BrokerError } from "#core/errors.ts";
 import { compareWithCloud } from "#provision/difference.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";

@@ -5,7 +5,7 @@ import { ip } from "#core/address/address.ts";
 import { formatPrefix } from "#core/address/prefix.ts";
 import { readBlocks } from "#cluster/registration.ts";
 import { readEstate } from "#cluster/takeover/estate.ts";
-import { compareAddresses } from "#broker/cluster/moved-addresses.ts";
+import { compareAddresses } from "#broker/moves/moved-addresses.ts";
 import { put } from "#test/kit/central-client.ts";
 import { type TestCluster, testCluster } from "#test/kit/central-store.ts";
 import { joinAs } from "#test/kit/join-as.ts";

@@ -4,7 +4,7 @@ import { readFile } from "node:fs/promises";
 import { expect, test } from "vitest";
 import { parsePrefix } from "#core/address/prefix.ts";
 import { reserveNamed } from "#cluster/growth/further-blocks.ts";
-import { join, leave } from "#cluster/growth/growth-saga.ts";
+import { attach, detach } from "#broker/addresses/attach.ts";
 import { growingNodes } from "#test/kit/growing-node.ts";
 import { recordText } from "#test/kit/record.ts";
 import { smallCluster } from "#test/kit/small-cluster.ts";
@@ -32,9 +32,9 @@ test("growth goes as recorded", async () => {
     });
   }
   const block = parsePrefix("172.20.7.0/28")!;
-  await join(growing, await reserveNamed(growing.central, growing.member, block));
+  await attach(growing, await reserveNamed(growing.central, growing.member, block));
   note();
-  await leave(growing, [block]);
+  await detach(growing, [block]);
   note();
   await expect(recordText({ "pool.json": files, transactions, cloud })).toMatchFileSnapshot(
     "recorded-growth.txt",

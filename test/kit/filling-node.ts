@@ -2,8 +2,8 @@
 
 import { Space } from "#core/space/space.ts";
 import { remoteMachine } from "#cli/cluster/cloud-worker.ts";
-import { interfaceSupply } from "#broker/cluster/interface-supply.ts";
-import type { Supply, Work } from "#broker/cluster/supply.ts";
+import { interfaceSupply } from "#broker/addresses/interface-supply.ts";
+import type { Supply, Work } from "#broker/addresses/supply.ts";
 import type { Filling } from "#state/interface-addresses.ts";
 import { type PoolFile, formatPoolFile } from "#state/pool-file.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";

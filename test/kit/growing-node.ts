@@ -2,7 +2,7 @@
 
 import { remoteMachine } from "#cli/cluster/cloud-worker.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
-import type { Growing } from "#cluster/growth/growth-saga.ts";
+import type { BlockWork, StoreMember } from "#broker/addresses/attach.ts";
 import { furtherBlocks } from "#cluster/growth/further-blocks.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
@@ -18,6 +18,8 @@ import { type CallDeath, mortalCalls } from "./mortal-calls.ts";
 /** The second machine of the project. */
 export const OTHER = "gke-demo-pool-2";
 const RANGE = { rangeName: "cocoon-pods", ipCidrRange: "172.20.0.0/16" };
+
+export type Growing = BlockWork & StoreMember & { readonly store: StoreMember };
 
 export interface GrowingNode {
   readonly cloud: TestNode;
@@ -126,20 +128,22 @@ function mortal(
   const { remote } = cloud.open();
   const { signal } = new AbortController();
   const { store } = cluster;
-  return {
-    central: {
-      ...cluster,
-      store: {
-        get: (keys) => store.get(keys),
-        range: (prefix, options) => store.range(prefix, options),
-        watch: (...about) => store.watch(...about),
-        session: (seconds) => store.session(seconds),
-        transaction: (asked) => call(() => store.transaction(asked)),
-        [Symbol.asyncDispose]: async () => undefined,
-      },
+  const central: CentralStore = {
+    ...cluster,
+    store: {
+      get: (keys) => store.get(keys),
+      range: (prefix, options) => store.range(prefix, options),
+      watch: (...about) => store.watch(...about),
+      session: (seconds) => store.session(seconds),
+      transaction: (asked) => call(() => store.transaction(asked)),
+      [Symbol.asyncDispose]: async () => undefined,
     },
+  };
+  return {
+    central,
     member,
-    record: {
+    store: { central, member },
+    owner: {
       read: async () => poolOf(),
       change: (change) =>
         call(async () => {

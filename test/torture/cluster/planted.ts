@@ -173,8 +173,8 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
     troubles: ["store put back"],
     edits: [
       edit(
-        "cluster/growth/growth-saga.ts",
-        "addBlocks(before, blocks)",
+        "broker/addresses/attach.ts",
+        "(machine === undefined ? openBlocks : addBlocks)(before, blocks)",
         "openBlocks(before, blocks)",
       ),
     ],

@@ -7,42 +7,32 @@ import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
 import { BrokerError } from "#core/errors.ts";
 import { capabilitiesOf, isCloud } from "#core/platforms.ts";
 import { poolSize } from "#core/space/pool.ts";
-import { addBlocks, forgetBlocks, keepBlock, openBlocks } from "#core/holdings/changes.ts";
+import { keepBlock } from "#core/holdings/changes.ts";
 import {
   furtherBlock,
   furtherPrefixes,
   isInService,
   isSamePrefix,
 } from "#core/holdings/holdings.ts";
-import { takenIn } from "#core/holdings/use.ts";
+import type { Exclusively } from "#core/one-at-a-time.ts";
 import { furtherBlocks, reserveBlocks, reserveNamed } from "#cluster/growth/further-blocks.ts";
-import { type PoolRecord, join } from "#cluster/growth/growth-saga.ts";
 import { readCluster } from "#cluster/cluster-settings.ts";
 import { machineOf } from "#cluster/machine-record.ts";
-import { type CloudHands, type NodeMachine, openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
+import { type BlockWork, type StoreMember, attach, machineWith } from "./attach.ts";
+import { type BlockNode, beginWork } from "./block-node.ts";
 import { MOST_BLOCKS } from "./block-supply.ts";
-import type { Exclusively } from "#core/one-at-a-time.ts";
-import type { ClusterPart } from "./join-cluster.ts";
-import type { Joined } from "./joined.ts";
 import { howToEnlarge, isPodCidrPool, parseBlock, refuseOverlap } from "./new-block.ts";
-import type { GrowingNode } from "./node-grower.ts";
 
-type Node = GrowingNode & {
-  readonly config: { readonly kubernetes: boolean };
-  readonly signal: AbortSignal;
+interface Node extends BlockNode {
+  readonly isPod: boolean;
   /** In CIDR notation, also of links that are down or have no carrier. */
   readonly hostAddresses: () => Promise<readonly string[]>;
-};
-type Membership = Pick<ClusterPart, "joined" | "view">;
+}
 export type AddBlock = (request: BlockRequest) => Promise<BlockAnswer>;
 
-export function blockAdder(
-  node: Node,
-  membership: Membership | undefined,
-  exclusively: Exclusively,
-): AddBlock {
+export function blockAdder(node: Node, exclusively: Exclusively): AddBlock {
   let isBusy = false;
   return async (request) => {
     if (isBusy)
@@ -50,81 +40,47 @@ export function blockAdder(
         hint: "wait until cocoon-net status shows it",
       });
     isBusy = true;
-    return exclusively(() => addBlock(node, membership, request)).finally(() => (isBusy = false));
+    return exclusively(() => addBlock(node, request)).finally(() => (isBusy = false));
   };
 }
 
-async function addBlock(
-  node: Node,
-  membership: Membership | undefined,
-  request: BlockRequest,
-): Promise<BlockAnswer> {
+async function addBlock(node: Node, request: BlockRequest): Promise<BlockAnswer> {
   const { dryRun = false } = request;
   const named = request.subnet === undefined ? undefined : parseBlock(request.subnet);
-  const joined = membership && joinedNow(membership);
-  const signal = AbortSignal.any([node.signal, joined?.ended ?? node.signal]);
-  const { space } = node.services.ledger;
-  const record = node.owner;
-  const file = await record.read();
+  using work = beginWork(node);
+  const { owner, store } = work;
+  const file = await owner.read();
   const answer = (block: Prefix | undefined, steps: string[]): BlockAnswer => ({
     subnet: block && formatPrefix(block),
     dryRun,
     steps,
-    size: Number(poolSize(node.pool.sets.flat())),
+    size: Number(poolSize(node.addresses.pool.sets.flat())),
   });
   if (named !== undefined && isOpen(file, named)) {
     if (furtherBlock(holdingsOf(file), named)?.state === "open") return answer(named, []);
-    if (!dryRun) await record.change((before) => keepBlock(before, named));
+    if (!dryRun) await owner.change((before) => keepBlock(before, named));
     return answer(named, ["pool.json"]);
   }
-  refuseImpossible(file, request, joined !== undefined, node.config.kubernetes);
-  if (named !== undefined) refuseOverlap(named, file, await hostNetworks(node));
-  const { machine } = machineOf(file);
-  if (named !== undefined && machine !== undefined) await refuseForeignAlias(file, named, signal);
-  const steps = [...(joined ? ["store"] : []), ...(machine ? ["cloud"] : []), "pool.json"];
-  const routedByNodes =
-    joined !== undefined &&
-    !isCloud(file.platform) &&
-    (await readCluster(joined.central)).config.routes === true;
-  const block = joined === undefined || dryRun ? named : await claim(joined, file, named);
-  if (dryRun || block === undefined) return answer(block, steps);
-
-  const subnet = formatPrefix(block);
-  await record.change((before) =>
-    keepBlock((machine === undefined ? openBlocks : addBlocks)(before, [block]), block),
-  );
-  if (machine !== undefined) {
-    using hands = openCloudHands();
-    const work = { record, hands, signal };
-    if (joined === undefined) await attachAlone(work, block);
-    else
-      await join(
-        {
-          ...work,
-          central: joined.central,
-          member: { ...joined.member, node: file.nodeName },
-          isUnused: (one) => takenIn(space, one) === 0,
-        },
-        [block],
-      );
+  refuseImpossible(file, request, store !== undefined, node.isPod);
+  if (named !== undefined) {
+    refuseOverlap(named, file, await hostNetworks(node));
+    await refuseForeignAlias(work, file, named);
   }
-  node.telemetry.record({ event: "pool.grown", blocks: [subnet] });
+  const { machine } = machineOf(file);
+  const steps = [...(store ? ["store"] : []), ...(machine ? ["cloud"] : []), "pool.json"];
+  const routedByNodes =
+    store !== undefined &&
+    !isCloud(file.platform) &&
+    (await readCluster(store.central)).config.routes === true;
+  const block = store === undefined || dryRun ? named : await claim(store, file, named);
+  if (dryRun || block === undefined) return answer(block, steps);
+  await attach(work, [block], true);
+  node.telemetry.record({ event: "pool.grown", blocks: [formatPrefix(block)] });
   return { ...answer(block, steps), ...(routedByNodes && { routedByNodes }) };
 }
 
 const isOpen = (file: PoolFile, block: Prefix): boolean =>
   furtherPrefixes(holdingsOf(file), isInService).some((one) => isSamePrefix(one, block));
-
-export function joinedNow(membership: Membership): Joined {
-  const joined = membership.joined();
-  const { reason = "it is still registering", closed } = membership.view();
-  if (joined !== undefined && closed === undefined) return joined;
-  throw new BrokerError(
-    "store-unavailable",
-    `the node cannot change its blocks in the cluster: ${closed ?? reason}`,
-    { hint: "see cocoon-net status and cocoon-net store check, then try again" },
-  );
-}
 
 function refuseImpossible(
   file: PoolFile,
@@ -182,22 +138,15 @@ const hostNetworks = async (node: Node): Promise<Parameters<typeof refuseOverlap
   routes: await readFile("/proc/self/net/route", "utf8"),
 });
 
-export const cloudMachine = (file: PoolFile, block: Prefix): NodeMachine => ({
-  node: file.nodeName,
-  machine: machineOf(file).machine ?? {},
-  eniIDs: [],
-  blocks: [formatPrefix(block)],
-});
-
 /** The machine may have the range for another purpose, such as GKE's own pods. Teardown would then remove it. */
 async function refuseForeignAlias(
+  { hands, signal }: BlockWork,
   file: PoolFile,
   block: Prefix,
-  signal: AbortSignal,
 ): Promise<void> {
-  if (file.blocks.some(({ subnet }) => subnet === formatPrefix(block))) return;
-  using hands = openCloudHands();
-  const { holds } = await hands.look(cloudMachine(file, block), signal);
+  const machine = machineWith(file, [block]);
+  if (machine === undefined || furtherBlock(holdingsOf(file), block) !== undefined) return;
+  const { holds } = await hands.look(machine, signal);
   if (holds.length > 0)
     throw new BrokerError(
       "cloud-conflict",
@@ -208,11 +157,10 @@ async function refuseForeignAlias(
 
 /** A block that an interrupted attempt claimed is used first. */
 async function claim(
-  { central, member: joined }: Joined,
+  { central, member }: StoreMember,
   file: PoolFile,
   named: Prefix | undefined,
 ): Promise<Prefix | undefined> {
-  const member = { ...joined, node: file.nodeName };
   const claimed = (await furtherBlocks(central, member)).find(
     ({ prefix, leaving }) =>
       !leaving && !isOpen(file, prefix) && formatPrefix(named ?? prefix) === formatPrefix(prefix),
@@ -222,35 +170,4 @@ async function claim(
     ? reserveBlocks(central, member, 1)
     : reserveNamed(central, member, named));
   return block;
-}
-
-/** Without a store, the cloud refuses a block that another machine has. While the outcome is unknown, pool.json keeps the block for teardown. */
-async function attachAlone(
-  {
-    record,
-    hands,
-    signal,
-  }: { readonly record: PoolRecord; readonly hands: CloudHands; readonly signal: AbortSignal },
-  block: Prefix,
-): Promise<void> {
-  const file = await record.read();
-  const subnet = formatPrefix(block);
-  const machine = cloudMachine(file, block);
-  const refusal = await hands.give(machine, signal).catch((thrown: unknown) => {
-    if (
-      thrown instanceof BrokerError &&
-      ["cloud-conflict", "cloud-limit", "cloud-denied"].includes(thrown.code)
-    )
-      return thrown;
-    throw thrown;
-  });
-  const isAttached = (await hands.look(machine, signal)).holds.includes(subnet);
-  if (isAttached) return void (await record.change((before) => openBlocks(before, [block])));
-  if (refusal) await record.change((before) => forgetBlocks(before, [block]));
-  throw (
-    refusal ??
-    new BrokerError("cloud-unavailable", `the cloud does not show ${subnet} on this machine`, {
-      hint: "run the same command again",
-    })
-  );
 }

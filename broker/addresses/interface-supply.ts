@@ -18,7 +18,7 @@ import {
 } from "#state/interface-addresses.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { type Attachment, provisioningOf } from "#state/provisioning-journal.ts";
-import type { AddressOwner } from "#broker/addresses/owner.ts";
+import type { AddressOwner } from "./owner.ts";
 import type { Supply, Work } from "./supply.ts";
 
 /** Network, gateway and broadcast address: the cloud gives none of them away. */

@@ -21,9 +21,9 @@ import { type Condition, type KeyChange, MAX_PAGE } from "#cluster/store.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
 import { within } from "#io/wait.ts";
 import { type AddressStepOptions, NOT_OF_POOL, addressSteps } from "./address-steps.ts";
-import { isHosted } from "./link-checks.ts";
+import { isHosted } from "#broker/cluster/link-checks.ts";
 import { type OwnInCloud, compareAddresses, fetchMissing } from "./moved-addresses.ts";
-import { valueIn } from "./own-keys.ts";
+import { valueIn } from "#broker/cluster/own-keys.ts";
 
 /** Until the next look, where the served pool has not followed pool.json. */
 const SOON: Millis = 200;

@@ -7,6 +7,7 @@ import { MINUTE, type Millis, SECOND } from "#core/time.ts";
 import { freeIn } from "#core/holdings/use.ts";
 import type { Pool } from "#core/address/range.ts";
 import type { TakenPrefixes } from "#core/space/space.ts";
+import { type Exclusively, oneAtATime } from "#core/one-at-a-time.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import type { SuppliedBlock, Supply, Work } from "./supply.ts";
 
@@ -48,7 +49,7 @@ export interface Grower extends Keeper {
   /** Somebody was refused an address. */
   exhausted(): void;
   /** Runs a change of the blocks between two looks. The next look finishes what it leaves halfway. */
-  exclusively<Result>(work: () => Promise<Result>): Promise<Result>;
+  readonly exclusively: Exclusively;
 }
 
 export function createGrower(options: GrowerOptions): Grower {
@@ -124,13 +125,7 @@ export function createGrower(options: GrowerOptions): Grower {
     return true;
   }
 
-  let running: Promise<unknown> = Promise.resolve();
-  function inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
-    const result = running.then(work);
-    running = Promise.allSettled([result]);
-    return result;
-  }
-
+  const inTurn = oneAtATime();
   const keeper = createKeeper({
     name: "growth",
     period: MINUTE,

@@ -4,7 +4,7 @@ import type { Ip, Mac } from "#core/address/address.ts";
 import { BoundedMap } from "#core/bounded-map.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
 import { MAX_DEPARTURES, readDepartures, writeDepartures } from "#cluster/moves/departures.ts";
-import type { StoreLink } from "./store-link.ts";
+import type { StoreLink } from "#broker/cluster/store-link.ts";
 
 /** For so long after the store has heard of it, a VM has just left. */
 const JUST_LEFT: Millis = 30 * SECOND;

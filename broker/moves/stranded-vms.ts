@@ -7,9 +7,9 @@ import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import type { ProblemReport } from "#broker/telemetry/health.ts";
 import { readAddress } from "#cluster/records.ts";
 import { MAX_PAGE } from "#cluster/store.ts";
-import type { Joined } from "./joined.ts";
+import type { Joined } from "#broker/cluster/joined.ts";
 import type { MovePorts } from "./move-ports.ts";
-import { valueIn } from "./own-keys.ts";
+import { valueIn } from "#broker/cluster/own-keys.ts";
 
 /** An address that follows its VM has come by then. */
 const SETTLE: Millis = 2 * SECOND;

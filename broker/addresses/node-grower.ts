@@ -1,77 +1,55 @@
 // The grower as a task of a node's broker: idle unless the pool was made with --pool-size auto, or has further blocks from such a time.
 
-import type { Pool } from "#core/address/range.ts";
 import { inWords } from "#core/errors.ts";
-import type { Ledger } from "#core/ledger/ledger.ts";
-import type { Change } from "#core/ledger/record.ts";
 import { capabilitiesOf } from "#core/platforms.ts";
 import { furtherPrefixes } from "#core/holdings/holdings.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import { openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
-import type { Config } from "#config/load.ts";
 import { fillingsOf } from "#state/interface-addresses.ts";
-import type { PoolFile } from "#state/pool-file.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
-import { holdingsOf } from "#state/pool-holdings.ts";
-import type { Health } from "#broker/telemetry/health.ts";
-import type { Telemetry } from "#broker/telemetry/telemetry.ts";
-import type { AddressOwner } from "#broker/addresses/owner.ts";
+import type { BlockNode } from "./block-node.ts";
 import { blockSupply } from "./block-supply.ts";
 import { type GivenPool, type Grower, createGrower } from "./grower.ts";
 import { interfaceSupply } from "./interface-supply.ts";
-import type { ClusterPart } from "./join-cluster.ts";
-import type { Joined } from "./joined.ts";
+import type { Joined } from "#broker/cluster/joined.ts";
 import type { Supply } from "./supply.ts";
 
-export interface GrowingNode {
-  readonly config: Pick<Config, "warmAddresses">;
-  /** pool.json as the broker goes by it now. */
-  readonly served: { readonly recorded: PoolFile };
-  readonly pool: Pool;
-  readonly owner: AddressOwner;
-  readonly services: {
-    readonly ledger: Pick<Ledger, "space" | "withheld" | "countProbes">;
-    onCommit(action: (changes: readonly Change[]) => void): void;
-  };
-  readonly health: Health;
-  readonly telemetry: Telemetry;
+interface GrowingNode extends Omit<BlockNode, "signal"> {
+  readonly warmAddresses: number;
+  readonly onCommit: (action: () => void) => void;
 }
 
 const ABOUT = "growth";
 
 /** Undefined where there is nothing to grow by: blocks are a cluster's. */
-export function nodeGrower(
-  node: GrowingNode,
-  membership: Pick<ClusterPart, "joined" | "view"> | undefined,
-): Grower | undefined {
-  const { config, served, pool, services, health, telemetry } = node;
-  const given = { pool, space: services.ledger.space };
+export function nodeGrower(node: GrowingNode): Grower | undefined {
+  const { addresses, ledger, membership, health, telemetry } = node;
+  const { pool } = addresses;
+  const given = { pool, space: ledger.space };
   const closed = () =>
-    services.ledger.withheld.length > 0
-      ? "a block overlaps another node's"
-      : membership?.view().closed;
+    ledger.withheld.length > 0 ? "a block overlaps another node's" : membership?.view().closed;
   const supply =
-    capabilitiesOf(served.recorded.platform).growth === "interfaces"
+    capabilitiesOf(addresses.file.platform).growth === "interfaces"
       ? interfaces(node, given, closed)
-      : membership && blocks(node, given, membership.joined);
-  const isGrowing = () => provisioningOf(served.recorded)?.growing === true;
+      : membership && blocks(node, given, () => membership.joined());
+  const isGrowing = () => provisioningOf(addresses.file)?.growing === true;
   if (supply === undefined) {
     if (isGrowing())
       health.warn(ABOUT, "the pool cannot grow without its cluster: start the daemon with --store");
     return undefined;
   }
   const grower = createGrower({
-    probes: () => services.ledger.countProbes(),
+    probes: () => ledger.countProbes(),
     given,
     isIdle() {
-      if (machineOf(served.recorded).machine === undefined) return true;
-      const provisioning = provisioningOf(served.recorded);
-      const isGrown = furtherPrefixes(holdingsOf(served.recorded)).length > 0;
+      if (machineOf(addresses.file).machine === undefined) return true;
+      const provisioning = provisioningOf(addresses.file);
+      const isGrown = furtherPrefixes(addresses.holdings).length > 0;
       return provisioning?.growing !== true && !isGrown && fillingsOf(provisioning).length === 0;
     },
     supply,
     openHands: openCloudHands,
-    warm: () => (isGrowing() ? config.warmAddresses : 0),
+    warm: () => (isGrowing() ? node.warmAddresses : 0),
     closed,
     now: () => performance.now(),
     tell: (event) => telemetry.record(event),
@@ -81,7 +59,7 @@ export function nodeGrower(
       telemetry.log.warn(`growth: ${error.message}`);
     },
   });
-  services.onCommit(() => grower.touch());
+  node.onCommit(() => grower.touch());
   telemetry.subscribe(({ event, pool: name }) => {
     if (event === "pool.exhausted" && name === pool.name) grower.exhausted();
   });
@@ -91,9 +69,9 @@ export function nodeGrower(
 type SupplyNow = () => Supply | undefined;
 
 function blocks(
-  { owner, served }: GrowingNode,
+  { owner, addresses }: GrowingNode,
   given: GivenPool,
-  joined: ClusterPart["joined"],
+  joined: () => Joined | undefined,
 ): SupplyNow {
   const certain = new Set<string>();
   let last: { readonly joined: Joined; readonly supply: Supply } | undefined;
@@ -102,11 +80,11 @@ function blocks(
     if (now === undefined) return undefined;
     if (last?.joined.member !== now.member) {
       const supply = blockSupply({
-        node: served.recorded.nodeName,
+        node: addresses.file.nodeName,
         joined: now,
         given,
-        record: owner,
-        holdings: () => holdingsOf(served.recorded),
+        owner,
+        holdings: () => addresses.holdings,
         certain,
       });
       last = { joined: now, supply };
@@ -117,12 +95,12 @@ function blocks(
 
 /** What a node has that is closed may be another's soon. */
 function interfaces(
-  { owner, served }: GrowingNode,
+  { owner, addresses }: GrowingNode,
   given: GivenPool,
   closed: () => string | undefined,
 ): SupplyNow {
   const supply = interfaceSupply({
-    served: () => served.recorded,
+    served: () => addresses.file,
     given,
     owner,
   });

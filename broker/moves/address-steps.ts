@@ -21,7 +21,7 @@ import { blockAround, hasAddress, isHome } from "#core/holdings/holdings.ts";
 import type { Move } from "#cluster/moves/move-record.ts";
 import { holdingsOf, subnetOf } from "#state/pool-holdings.ts";
 import type { AddressOwner } from "#broker/addresses/owner.ts";
-import type { LeaseMirror } from "./lease-mirror.ts";
+import type { LeaseMirror } from "#broker/cluster/lease-mirror.ts";
 import type { MovePorts } from "./move-ports.ts";
 
 export const NOT_OF_POOL = "it is not an address of its pool";

@@ -12,8 +12,8 @@ import { seeAddress } from "#cluster/moves/move-view.ts";
 import { type ReservedName, readReserved, reservedKey } from "#cluster/moves/reserved-names.ts";
 import { settle } from "#cluster/settle.ts";
 import type { Entry } from "#cluster/store.ts";
-import type { Joined } from "./joined.ts";
-import type { StoreLink } from "./store-link.ts";
+import type { Joined } from "#broker/cluster/joined.ts";
+import type { StoreLink } from "#broker/cluster/store-link.ts";
 
 const ABOUT = "cluster-reservations";
 const MAX_REPORTS = 8;

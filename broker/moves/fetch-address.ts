@@ -8,7 +8,7 @@ import { type Millis, SECOND } from "#core/time.ts";
 import { moveAddress } from "#cluster/moves/make-move.ts";
 import type { CloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import { within } from "#io/wait.ts";
-import type { Joined } from "./joined.ts";
+import type { Joined } from "#broker/cluster/joined.ts";
 
 /** Between two looks at what the other node has done. */
 const PERIOD: Millis = SECOND / 10;

@@ -6,7 +6,7 @@ import { parseIp } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
 import { type ClusterNames, findName, writeName } from "./cluster-names.ts";
 import type { FetchAddress } from "./fetch-address.ts";
-import type { Joined } from "./joined.ts";
+import type { Joined } from "#broker/cluster/joined.ts";
 
 export interface ClusterReservations {
   readonly node: string;

@@ -1,13 +1,13 @@
 // A node on GKE grows by blocks of its cluster, which the store gives and the cloud puts on its machine.
 
-import { formatPrefix, guestAddresses, parsePrefix } from "#core/address/prefix.ts";
+import { type Prefix, formatPrefix, guestAddresses, parsePrefix } from "#core/address/prefix.ts";
 import { BrokerError } from "#core/errors.ts";
 import { type Holdings, furtherPrefixes, isInService } from "#core/holdings/holdings.ts";
 import { takenIn } from "#core/holdings/use.ts";
 import { reserveBlocks } from "#cluster/growth/further-blocks.ts";
-import { type Growing, type PoolRecord, join, leave, resume } from "#cluster/growth/growth-saga.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
-import type { Joined } from "./joined.ts";
+import type { Joined } from "#broker/cluster/joined.ts";
+import { type BlockWork, attach, detach, resume } from "./attach.ts";
 import type { GivenPool } from "./grower.ts";
 import type { Supply, Work } from "./supply.ts";
 
@@ -18,7 +18,7 @@ export interface BlockSupplyOptions {
   readonly node: string;
   readonly joined: Joined;
   readonly given: Pick<GivenPool, "space">;
-  readonly record: PoolRecord;
+  readonly owner: BlockWork["owner"];
   /** The further blocks that the broker goes by. */
   readonly holdings: () => Holdings;
   /** Blocks that this process has seen on the machine. */
@@ -29,12 +29,11 @@ export function blockSupply(options: BlockSupplyOptions): Supply {
   const { joined, given, certain } = options;
   const { central, ended } = joined;
   const member = { ...joined.member, node: options.node };
-  const growing = ({ hands, signal }: Work): Growing => ({
-    central,
-    member,
-    record: options.record,
+  const growing = ({ hands, signal }: Work) => ({
+    owner: options.owner,
+    store: { central, member },
     hands,
-    isUnused: (block) => takenIn(given.space, block) === 0,
+    isUnused: (block: Prefix) => takenIn(given.space, block) === 0,
     signal,
   });
   return {
@@ -50,21 +49,21 @@ export function blockSupply(options: BlockSupplyOptions): Supply {
     async resume(work) {
       const about = growing(work);
       await resume(about, certain);
-      const holdings = holdingsOf(await about.record.read());
+      const holdings = holdingsOf(await about.owner.read());
       for (const block of furtherPrefixes(holdings, isInService)) certain.add(formatPrefix(block));
     },
     async take(count, work) {
       const most = MOST_BLOCKS - furtherPrefixes(options.holdings(), isInService).length;
       if (most <= 0) throw tooMany();
       const more = await reserveBlocks(central, member, Math.min(count, most));
-      await join(growing(work), more);
+      await attach(growing(work), more);
       const names = more.map(formatPrefix);
       for (const name of names) certain.add(name);
       return names;
     },
     giveBack: async (names, work) =>
       (
-        await leave(
+        await detach(
           growing(work),
           names.flatMap((name) => parsePrefix(name) ?? []),
         )

@@ -27,14 +27,14 @@ import type { ClusterReservations } from "./cluster-reservations.ts";
 import { type DepartureList, listDepartures } from "./departures.ts";
 import { addressFetcher } from "./fetch-address.ts";
 import { createFollower } from "./follow-guests.ts";
-import type { Joined } from "./joined.ts";
-import type { LeaseMirror } from "./lease-mirror.ts";
+import type { Joined } from "#broker/cluster/joined.ts";
+import type { LeaseMirror } from "#broker/cluster/lease-mirror.ts";
 import type { MovePorts } from "./move-ports.ts";
 import { type Moves, createMoves } from "./moves.ts";
 import { ownInCloud } from "./own-in-cloud.ts";
-import type { PeerFeedOptions } from "./peer-feed.ts";
-import type { SelfFence } from "./self-fence.ts";
-import type { StoreLink } from "./store-link.ts";
+import type { PeerFeedOptions } from "#broker/cluster/peer-feed.ts";
+import type { SelfFence } from "#broker/cluster/self-fence.ts";
+import type { StoreLink } from "#broker/cluster/store-link.ts";
 import { watchStrandedVms } from "./stranded-vms.ts";
 
 const [MOVED, LATE, MISSING, NOT_FETCHED] = [

@@ -1,0 +1,112 @@
+// Removes a block from a serving node's pool. The block is marked as draining in pool.json and allocates nothing more.
+// Once it is unused, a task detaches it in the cloud, frees it in the store, and deletes it from pool.json.
+
+import type { RemovalAnswer, RemovalRequest } from "#api/blocks.ts";
+import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
+import { BrokerError, inWords } from "#core/errors.ts";
+import { poolSize } from "#core/space/pool.ts";
+import { SECOND } from "#core/time.ts";
+import { drainBlock } from "#core/holdings/changes.ts";
+import { furtherBlock, furtherPrefixes, isBeingRemoved } from "#core/holdings/holdings.ts";
+import type { PoolFile } from "#state/pool-file.ts";
+import { holdingsOf } from "#state/pool-holdings.ts";
+import { type Keeper, createKeeper } from "#broker/keeper.ts";
+import { detach } from "./attach.ts";
+import {
+  type BlockNode,
+  beginWork,
+  isUnused,
+  joinedNow,
+  leasedIn,
+  reservedIn,
+} from "./block-node.ts";
+import { listFirst } from "#core/first-few.ts";
+import type { Exclusively } from "#core/one-at-a-time.ts";
+import { parseBlock } from "./new-block.ts";
+
+export interface BlockRemover extends Keeper {
+  readonly remove: (request: RemovalRequest) => Promise<RemovalAnswer>;
+}
+
+const [DRAINING, FAILED] = ["draining-block", "block-removal"] as const;
+/** Between two checks while a block drains. The end of an offer is no commit, so nothing else reports it. */
+const WHILE_DRAINING = 2 * SECOND;
+/** Addresses that one message names. */
+const SHOWN = 8;
+
+/** `exclusively` keeps other changes of the node's blocks away. */
+export function blockRemover(node: BlockNode, exclusively: Exclusively): BlockRemover {
+  const { addresses, health } = node;
+  const draining = (): readonly Prefix[] => furtherPrefixes(addresses.holdings, isBeingRemoved);
+  const keeper = createKeeper({
+    name: "block-removal",
+    trouble: (error) => health.warn(FAILED, `a drained block is not removed: ${inWords(error)}`),
+    recovered: () => health.clear(FAILED),
+    async look() {
+      if (draining().length === 0) return undefined;
+      health.warn(DRAINING, () => drainingText(node, draining()));
+      for (const block of draining())
+        if (isUnused(node, block)) await exclusively(() => detachDrained(node, block));
+      return WHILE_DRAINING;
+    },
+  });
+  return {
+    ...keeper,
+    remove: (request) => exclusively(() => remove(node, request)).finally(() => keeper.touch()),
+  };
+}
+
+async function remove(
+  node: BlockNode,
+  { subnet: text, dryRun = false }: RemovalRequest,
+): Promise<RemovalAnswer> {
+  const block = parseBlock(text);
+  const subnet = formatPrefix(block);
+  refuseImpossible(node, await node.owner.read(), block);
+  joinedNow(node);
+  if (!dryRun) await node.owner.change((before) => drainBlock(before, block));
+  const removed = dryRun ? isUnused(node, block) : await detachDrained(node, block);
+  const size = Number(poolSize(node.addresses.pool.sets.flat()));
+  return { subnet, dryRun, removed, leased: leasedIn(node, block), size };
+}
+
+function refuseImpossible(node: BlockNode, file: PoolFile, block: Prefix): void {
+  const subnet = formatPrefix(block);
+  const added = furtherPrefixes(holdingsOf(file)).map(formatPrefix);
+  if (subnet === file.subnet)
+    throw new BrokerError("invalid-request", `${subnet} is the node's own subnet`, {
+      hint: "only added blocks can be removed; cocoon-net teardown removes the whole node",
+    });
+  if (!added.includes(subnet))
+    throw new BrokerError("unknown-lease", `this node's pool has no block ${subnet}`, {
+      hint: `its added blocks: ${added.join(", ") || "none"}`,
+    });
+  const reserved = reservedIn(node, block);
+  if (reserved !== undefined)
+    throw new BrokerError("object-in-use", `${reserved} of ${subnet} is reserved`, {
+      hint: `run cocoon-net reserve --remove ${reserved} first`,
+    });
+}
+
+/** Returns whether the block is gone. */
+async function detachDrained(node: BlockNode, block: Prefix): Promise<boolean> {
+  using work = beginWork(node);
+  const held = furtherBlock(holdingsOf(await node.owner.read()), block);
+  if (held === undefined || !isBeingRemoved(held) || !isUnused(node, block)) return false;
+  if ((await detach(work, [block])).length === 0) return false;
+  node.telemetry.record({ event: "pool.shrunk", blocks: [formatPrefix(block)] });
+  return true;
+}
+
+function drainingText(node: BlockNode, blocks: readonly Prefix[]): string | undefined {
+  const texts = blocks.map((block) => {
+    const subnet = formatPrefix(block);
+    const leased = leasedIn(node, block);
+    const wait =
+      leased.length === 0
+        ? "its last addresses have cooled down and none is reserved"
+        : `the leases of ${listFirst(leased, SHOWN)} end`;
+    return `${subnet} is draining and is removed when ${wait}; to keep it, run cocoon-net pool add ${subnet}`;
+  });
+  return texts.join(". ") || undefined;
+}
