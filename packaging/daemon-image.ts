@@ -15,7 +15,10 @@ const FIREWALL = ["nft", "legacy"].flatMap((backend) =>
 /** By name in /bin. Unpacked packages lack the links that Debian's alternatives make. */
 const PROGRAMS: Readonly<Record<string, string>> = {
   ...Object.fromEntries(
-    ["readlink", "rm", "sleep", "ip", "ss", "nft", ...FIREWALL].map((name) => [name, name]),
+    ["chroot", "readlink", "rm", "sleep", "ip", "ss", "nft", ...FIREWALL].map((name) => [
+      name,
+      name,
+    ]),
   ),
   sh: "dash",
   iptables: "iptables-nft",

@@ -21,6 +21,8 @@ export interface Goal {
   readonly gateway: Ip;
   /** Addresses wanted; a cloud gives fewer when its limits say so. */
   readonly poolSize: number;
+  /** No number was given or recorded, so a cloud may leave room for its other users. */
+  readonly isSizeOpen?: boolean;
   /** The node takes further blocks when it needs them. */
   readonly growing: boolean;
   /** Each address can move to another node by itself (GKE). */

@@ -77,6 +77,7 @@ export function goalOf(request: InitRequest, existing: PoolFile | undefined): Go
     subnet,
     gateway,
     poolSize,
+    isSizeOpen: growing || (request.poolSize ?? recordedSize) === undefined,
     movable,
     growing,
     securityGroups: request.securityGroup,

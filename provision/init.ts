@@ -80,18 +80,19 @@ export async function prepareInit<Observed, Work>(
     return { pool, degraded };
   };
   const draft = draftOf(platform, input);
+  const poolSize = plan.poolSize ?? goal.poolSize;
   return {
     plan,
     pool: {
       before: record.pool,
-      after: { ...draft, ips: draft.ips?.slice(0, goal.poolSize) },
+      after: { ...draft, ips: draft.ips?.slice(0, poolSize) },
     },
     async run(report) {
       const state = isPublished(record.pool) ? "degraded" : "provisioning";
       const begun = {
         ...begunProvisioning(input, state),
         node: identity,
-        poolSize: goal.poolSize,
+        poolSize,
         ...(goal.movable ? { movable: true as const } : {}),
         growing: goal.growing ? (true as const) : undefined,
       };

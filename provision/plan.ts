@@ -24,6 +24,8 @@ export interface Step {
 export interface CloudPlan<Work = unknown> {
   readonly steps: readonly CloudStep<Work>[];
   readonly warnings: readonly string[];
+  /** The size to record, where the cloud chose a smaller one than the goal's. */
+  readonly poolSize?: number | undefined;
 }
 
 /** One step of a plan, made by exactly the calls that it names. */

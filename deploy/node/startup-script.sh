@@ -19,8 +19,9 @@ ctr image list --quiet | grep -qxF "$IMAGE" || ctr image pull "$IMAGE"
 umask 022
 mkdir -p /etc/cni/net.d
 mkdir -p -m 0700 /var/lib/cocoon/net
+# With the host's processes, init can reach the files of the host's network manager.
 # shellcheck disable=SC2086 # the flags are words
-ctr run --rm --net-host --privileged $RUN_FLAGS \
+ctr run --rm --net-host --with-ns pid:/proc/1/ns/pid --privileged $RUN_FLAGS \
   --mount type=bind,src=/var/lib/cocoon/net,dst=/var/lib/cocoon/net,options=rbind:rw \
   --mount type=bind,src=/etc/cni/net.d,dst=/etc/cni/net.d,options=rbind:rw \
   "$IMAGE" "cocoon-net-init-$(date +%s)-$$" cocoon-net init $INIT_FLAGS

@@ -3,6 +3,7 @@
 import { mkdir, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { reasonOf } from "#provision/errors.ts";
+import { hasKubelet, hostRoot, isHostHidden } from "#state/image.ts";
 import { readBounded } from "#state/read-bounded.ts";
 import { replaceFile } from "#state/replace-file.ts";
 import { type Link, readLinks, runIp, runProgram } from "#provision/links.ts";
@@ -24,8 +25,8 @@ export interface Host {
   reload(manager: NetworkManagerName, signal: AbortSignal): Promise<string | undefined>;
 }
 
-/** `root` is put before the path of every file, and is empty outside of tests. */
-export function openHost(root = ""): Host {
+/** `root` is the machine's root folder, which differs from this process's in a pod. */
+export function openHost(root = hostRoot()): Host {
   const at = (path: string) => join("/", root, path);
   return {
     async observe() {
@@ -36,7 +37,13 @@ export function openHost(root = ""): Host {
         const text = await readBounded(at(path), MAX_BYTES).catch(() => undefined);
         if (text !== undefined) files.set(path, text);
       }
-      return { links: await readLinks(), managers: present.map(({ name }) => name), files };
+      return {
+        links: await readLinks(),
+        managers: present.map(({ name }) => name),
+        files,
+        hasKubelet: hasKubelet(),
+        isHidden: isHostHidden(),
+      };
     },
     links: () => readLinks(),
     async prepare(link, signal) {
@@ -51,8 +58,11 @@ export function openHost(root = ""): Host {
     remove: (path) => rm(at(path), { force: true }),
     async reload(name, signal) {
       const manager = managers.find((one) => one.name === name);
-      if (manager === undefined || root !== "") return undefined;
-      const [program = "", ...words] = manager.reload;
+      if (manager === undefined) return undefined;
+      const [program = "", ...words] = [
+        ...(root === "/" ? [] : ["chroot", root]),
+        ...manager.reload,
+      ];
       return runProgram(program, words, signal).then(
         () => undefined,
         (thrown: unknown) => {

@@ -22,6 +22,8 @@ export interface Capacity {
   readonly limits: { readonly interfaces: number; readonly addresses: number };
   /** Interfaces on the instance that are not ours, the primary one included. */
   readonly others: number;
+  /** Pods get half of the free slots. The node keeps the interfaces that it has. */
+  readonly sharing?: { readonly ours: number } | undefined;
 }
 
 export interface Layout {
@@ -30,22 +32,32 @@ export interface Layout {
   readonly total: number;
   /** Why it is less than was asked for; `undefined` when it is not. */
   readonly less: string | undefined;
+  /** Slots that this node could use were left to pods. */
+  readonly isShared: boolean;
 }
 
 /** Throws `cloud-limit` when none fits. */
 export function layoutOf(capacity: Capacity): Layout {
-  const { limits, others, subnet, instanceType, poolSize } = capacity;
+  const { limits, others, subnet, instanceType, poolSize, sharing } = capacity;
   const perInterface = Math.min(MAX_ADDRESSES, limits.addresses - 1);
-  const most = Math.min(MAX_INTERFACES, limits.interfaces - others);
+  const freeSlots = limits.interfaces - others;
+  const share =
+    sharing === undefined ? freeSlots : Math.max(sharing.ours, Math.floor(freeSlots / 2));
+  const most = Math.min(MAX_INTERFACES, freeSlots, share);
   if (perInterface < 1)
     throw nothingFits(
       `instance type ${instanceType} takes no secondary addresses`,
       "use a type that takes 21 addresses on an interface",
     );
-  if (most < 1)
+  if (freeSlots < 1)
     throw nothingFits(
       `instance type ${instanceType} takes ${limits.interfaces} interfaces, and ${others} of others are attached`,
       "detach an interface that is not needed, or use a larger instance type",
+    );
+  if (most < 1)
+    throw nothingFits(
+      `instance type ${instanceType} has one free interface slot, which the cluster's pods may need`,
+      `to take it, give --pool-size ${perInterface}`,
     );
   const counts: number[] = [];
   let wanted = poolSize;
@@ -63,13 +75,17 @@ export function layoutOf(capacity: Capacity): Layout {
       `${formatPrefix(subnet)} has no room for an interface`,
       "give a larger --subnet",
     );
+  const isShared = wanted > 0 && free > 1 && most < Math.min(MAX_INTERFACES, freeSlots);
   const cause =
     free <= 1
       ? `${formatPrefix(subnet)} has no room for more`
-      : `instance type ${instanceType} takes ${limits.interfaces} interfaces (${others} of others) with ${limits.addresses - 1} secondary addresses each, and at most ${MAX_INTERFACES} with ${MAX_ADDRESSES} are used`;
+      : isShared
+        ? `${freeSlots - most} of ${freeSlots} free interface slots are left to the cluster's pods; a number for --pool-size overrides this`
+        : `instance type ${instanceType} takes ${limits.interfaces} interfaces (${others} of others) with ${limits.addresses - 1} secondary addresses each, and at most ${MAX_INTERFACES} with ${MAX_ADDRESSES} are used`;
   return {
     counts,
     total,
+    isShared,
     less:
       wanted > 0 && !capacity.growing
         ? `${total} addresses instead of ${poolSize}: ${cause}`

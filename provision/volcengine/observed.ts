@@ -55,6 +55,10 @@ export interface ObservedHost {
   readonly managers: readonly NetworkManagerName[];
   /** Text of our files that keep the managers away, by path. */
   readonly files: ReadonlyMap<string, string>;
+  /** The machine is a Kubernetes node, whose pods may need interfaces too. */
+  readonly hasKubelet: boolean;
+  /** This process runs in a container that cannot reach the machine's files. */
+  readonly isHidden: boolean;
 }
 export type NetworkManagerName = "systemd-networkd" | "NetworkManager";
 

@@ -17,6 +17,8 @@ import { type VolcengineStep, type VolcengineWork, stepOf } from "./step-work.ts
 
 /** States of an instance to which interfaces can be attached. */
 const attachable = new Set(["RUNNING", "STOPPED"]);
+const HIDDEN_HOST =
+  "the interfaces are not excluded from systemd-networkd and NetworkManager, because this container cannot reach the host's files; run init with the host's PID namespace (hostPID)";
 
 export function planInit(goal: Goal, observed: VolcengineObserved): CloudPlan<VolcengineWork> {
   if (!attachable.has(observed.instanceStatus))
@@ -61,8 +63,10 @@ export function planInit(goal: Goal, observed: VolcengineObserved): CloudPlan<Vo
       ...slots.toSpliced(Math.max(0, attaching), 0, ...check),
       ...placed.extra.map(keptExtra),
     ],
+    poolSize: layout.isShared && !goal.growing ? layout.total : undefined,
     warnings: [
       ...observed.warnings,
+      ...(observed.host.isHidden ? [HIDDEN_HOST] : []),
       ...(layout.less === undefined ? [] : [layout.less]),
       ...ingress.warnings,
       ...mixtureWarning(staying),
@@ -79,13 +83,16 @@ export function nodeLayout(
 ): Layout {
   const mine = new Set(inSubnet.map(({ id }) => id));
   const inherited = inheritedInterfaces(observed).reduce((sum, { ips }) => sum + ips.length, 0);
+  const others = observed.attached.filter((id) => !mine.has(id)).length;
+  const isSharing = goal.isSizeOpen === true && observed.host.hasKubelet && inherited === 0;
   return layoutOf({
     poolSize: Math.max(goal.poolSize, inherited),
     growing: goal.growing,
     subnet: goal.subnet,
     instanceType: observed.instanceType,
     limits: observed.limits,
-    others: observed.attached.filter((id) => !mine.has(id)).length,
+    others,
+    sharing: isSharing ? { ours: observed.attached.length - others } : undefined,
   });
 }
 

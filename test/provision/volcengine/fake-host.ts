@@ -12,6 +12,7 @@ export class FakeHost implements Host {
   readonly deeds: string[] = [];
   /** False: interfaces are attached, and no link appears. */
   plugs = true;
+  hasKubelet = false;
   #links: Link[] = [];
   #next = 9;
 
@@ -45,6 +46,8 @@ export class FakeHost implements Host {
       links: this.#links,
       managers: [...this.present],
       files: new Map(this.files),
+      hasKubelet: this.hasKubelet,
+      isHidden: false,
     });
   }
 
