@@ -1,7 +1,7 @@
 # Every job of the project by its name; the work itself is in scripts, so that this page stays a list.
 SHELL := /bin/sh
 .DEFAULT_GOAL := help
-.PHONY: help setup build test test-kubernetes test-systemd test-full fresh-machine torture torture-containerd torture-cluster torture-long demo demo-gke demo-volcengine demo-cluster demo-reclaim demo-pools lint fmt check bench bench-compare fuzz package clean
+.PHONY: help setup build test test-kubernetes test-systemd test-full fresh-machine torture torture-containerd torture-cluster torture-long demo demo-gke demo-volcengine demo-cluster demo-reclaim demo-pools lint fmt check bench bench-compare fuzz package push load clean
 export PATH := $(CURDIR)/node_modules/.bin:$(PATH):/usr/local/sbin:/usr/sbin:/sbin
 
 help: ## Show this list
@@ -94,6 +94,18 @@ fuzz: setup build ## Fuzz packets, requests and calls at length (as root)
 package: build ## Make the archives and the .deb for x86-64 and arm64, and both container images, in dist
 	@test/setup/apt.sh package
 	@npm run --silent package -- --arm64
+
+push: ## Push the broker's image for both architectures and print its manifest: make push IMAGE=<registry/name:tag> [OVERLAY=gke]
+	@: $${IMAGE:?name the image: make push IMAGE=registry.example/cocoon-net:0.2.0}
+	@command -v kubectl >/dev/null || { echo "make push needs kubectl, to print the manifest" >&2; exit 1; }
+	@test/setup/apt.sh push >&2
+	@$(MAKE) package >&2
+	@node packaging/deliver-image.ts push
+
+load: ## Load the broker's image into the nodes' containerd by SSH, without a registry: make load NODES="root@<host> ..."
+	@: $${NODES:?name the nodes: make load NODES=\"root@node-1 root@node-2\"}
+	@$(MAKE) package
+	@node packaging/deliver-image.ts load
 
 clean: ## Remove what a build made; packages and kernel stay
 	@rm -rf dist

@@ -25,13 +25,8 @@ export interface Image {
 export function writeImage(root: string, file: string, work: string, image: Image): void {
   const layout = join(work, "layout");
   mkdirSync(join(layout, "blobs/sha256"), { recursive: true });
-  const add = (mediaType: string, bytes: Buffer) => {
-    const hash = hashOf(bytes);
-    writeFileSync(join(layout, "blobs/sha256", hash), bytes);
-    return { mediaType: `${MEDIA}.${mediaType}`, digest: `sha256:${hash}`, size: bytes.length };
-  };
   const addJson = (mediaType: string, value: object) =>
-    add(mediaType, Buffer.from(JSON.stringify(value)));
+    addBlob(layout, mediaType, Buffer.from(JSON.stringify(value)));
   const layerFile = join(work, "layer.tar");
   execFileSync("tar", [...TAR, "-C", root, "-cf", layerFile, "."]);
   const layer = readFileSync(layerFile);
@@ -45,7 +40,7 @@ export function writeImage(root: string, file: string, work: string, image: Imag
     schemaVersion: 2,
     mediaType: `${MEDIA}.manifest.v1+json`,
     config,
-    layers: [add("layer.v1.tar+gzip", gzipSync(layer, { level: GZIP_LEVEL }))],
+    layers: [addBlob(layout, "layer.v1.tar+gzip", gzipSync(layer, { level: GZIP_LEVEL }))],
   });
   const tag = image.name.split(":").at(-1);
   const annotations = {
@@ -57,6 +52,26 @@ export function writeImage(root: string, file: string, work: string, image: Imag
   writeFileSync(join(layout, "oci-layout"), JSON.stringify({ imageLayoutVersion: "1.0.0" }));
   const same = ["--mtime=@0", "--mode=u=rwX,go=rX"];
   execFileSync("tar", [...TAR, ...same, "-C", layout, "-cf", file, "."]);
+}
+
+/** Unpacks archives of {@link writeImage}, by architecture, into `layout` as one image. Returns its digest. */
+export function joinImages(archives: Readonly<Record<string, string>>, layout: string): string {
+  const index = join(layout, "index.json");
+  const manifests = Object.entries(archives).map(([architecture, file]) => {
+    execFileSync("tar", ["-C", layout, "-xf", file]);
+    const { mediaType, digest, size } = JSON.parse(readFileSync(index, "utf8")).manifests[0];
+    return { mediaType, digest, size, platform: { os: "linux", architecture } };
+  });
+  const list = { schemaVersion: 2, mediaType: `${MEDIA}.index.v1+json`, manifests };
+  const joined = addBlob(layout, "index.v1+json", Buffer.from(JSON.stringify(list)));
+  writeFileSync(index, JSON.stringify({ schemaVersion: 2, manifests: [joined] }));
+  return joined.digest;
+}
+
+function addBlob(layout: string, mediaType: string, bytes: Buffer) {
+  const hash = hashOf(bytes);
+  writeFileSync(join(layout, "blobs/sha256", hash), bytes);
+  return { mediaType: `${MEDIA}.${mediaType}`, digest: `sha256:${hash}`, size: bytes.length };
 }
 
 const hashOf = (bytes: Buffer): string => createHash("sha256").update(bytes).digest("hex");

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs the Debian or Ubuntu packages that are missing for `demo`, `cluster`, `test`, `package`, `systemd` or `full`, and nothing else; no service is started.
+# Installs the Debian or Ubuntu packages that are missing for `demo`, `cluster`, `test`, `package`, `push`, `systemd` or `full`, and nothing else; no service is started.
 set -eu
 here=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
 PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
@@ -67,7 +67,7 @@ install_quietly() {
 }
 
 finish() {
-  [ "$1" = package ] || "$here/busybox.sh" >/dev/null
+  [ "$1" = package ] || [ "$1" = push ] || "$here/busybox.sh" >/dev/null
   exit 0
 }
 
@@ -76,9 +76,10 @@ case ${1:-} in
   cluster) lists="$here/packages.demo $here/packages.cluster" ;;
   test) lists="$here/packages.demo $here/packages.cluster $here/packages.test" ;;
   package) lists="$here/packages.package" ;;
+  push) lists="$here/packages.push" ;;
   systemd) lists="$here/packages.systemd" ;;
-  full) lists="$here/packages.package $here/packages.systemd $here/packages.full" ;;
-  *) fail "usage: apt.sh demo|cluster|test|package|systemd|full" ;;
+  full) lists="$here/packages.package $here/packages.push $here/packages.systemd $here/packages.full" ;;
+  *) fail "usage: apt.sh demo|cluster|test|package|push|systemd|full" ;;
 esac
 # shellcheck disable=SC2086 # the paths are words
 rows=$(missing_rows $lists)
