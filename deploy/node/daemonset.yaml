@@ -45,10 +45,21 @@ spec:
           securityContext: { privileged: true, readOnlyRootFilesystem: true }
           resources:
             requests: { cpu: 50m, memory: 128Mi }
+          # Probes use the Unix socket: a pod's hostPort can take any TCP port of the node.
           readinessProbe:
-            httpGet: { host: 127.0.0.1, port: 9092, path: /readyz }
+            exec:
+              command:
+                - /usr/lib/cocoon-net/bin/node
+                - --eval
+                - &ask >-
+                  require("http").get({path: process.argv[1],
+                  socketPath: process.env.COCOON_NET_SOCKET || "/run/cocoon-net/broker.sock"},
+                  ({statusCode}) => process.exit(statusCode === 200 ? 0 : 1))
+                  .on("error", ({message}) => { console.error(message); process.exit(1); })
+                - /readyz
+            timeoutSeconds: 10
           livenessProbe:
-            httpGet: { host: 127.0.0.1, port: 9092, path: /healthz }
+            exec: { command: [/usr/lib/cocoon-net/bin/node, --eval, *ask, /healthz] }
             initialDelaySeconds: 120
             timeoutSeconds: 10
           volumeMounts:

@@ -59,17 +59,13 @@ test("a node with nothing installed serves containers, which keep their addresse
   await sh(`ctr run --rm ${runArguments(pod.initContainers[0])}`);
 
   const [broker] = pod.containers;
-  const probe = async ({ httpGet: { host, port, path } }: typeof pod) =>
-    (
-      await namespace.attempt([
-        "busybox",
-        "wget",
-        "-Y",
-        "off",
-        "-qO-",
-        `http://${host}:${port}${path}`,
-      ])
-    ).code === 0;
+  const probe = async ({ exec: { command } }: typeof pod) => {
+    const words = command.map((word: string) => `'${word}'`).join(" ");
+    return sh(`ctr task exec --exec-id probe broker ${words}`).then(
+      () => true,
+      () => false,
+    );
+  };
   const start = async () => {
     await sh(`ctr run --detach --log-uri file://${at("broker.log")} ${runArguments(broker)}`);
     await waitFor(() => probe(broker.readinessProbe), { what: "the readiness probe" });

@@ -50,15 +50,27 @@ spec:
           securityContext: { privileged: true, readOnlyRootFilesystem: true }
           resources:
             requests: { cpu: 50m, memory: 128Mi }
+          # Probes use the Unix socket: a pod's hostPort can take any TCP port of the node.
+          readinessProbe:
+            exec:
+              command:
+                - /usr/lib/cocoon-net/bin/node
+                - --eval
+                - &ask >-
+                  require("http").get({path: process.argv[1],
+                  socketPath: process.env.COCOON_NET_SOCKET || "/run/cocoon-net/broker.sock"},
+                  ({statusCode}) => process.exit(statusCode === 200 ? 0 : 1))
+                  .on("error", ({message}) => { console.error(message); process.exit(1); })
+                - /readyz
+            timeoutSeconds: 10
           # The first start may wait for the Node's subnet, and for a cloud.
           startupProbe:
-            httpGet: { host: 127.0.0.1, port: 9092, path: /healthz }
+            exec: { command: [/usr/lib/cocoon-net/bin/node, --eval, *ask, /healthz] }
             periodSeconds: 2
+            timeoutSeconds: 10
             failureThreshold: 900
-          readinessProbe:
-            httpGet: { host: 127.0.0.1, port: 9092, path: /readyz }
           livenessProbe:
-            httpGet: { host: 127.0.0.1, port: 9092, path: /healthz }
+            exec: { command: [/usr/lib/cocoon-net/bin/node, --eval, *ask, /healthz] }
             timeoutSeconds: 10
           volumeMounts:
             # Sockets, the iptables lock, and the network namespaces that the runtime mounts later.

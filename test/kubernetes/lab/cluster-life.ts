@@ -112,6 +112,16 @@ export function testClusterLife(runtime?: () => Promise<string>): void {
     await one.sh(`cp /run/pool.json ${pool}`);
   });
 
+  test("a broker starts and is ready while a pod's hostPort takes the metrics port", async () => {
+    await lab.kubectl("apply -f -", podOn("two", "kafka", [{ containerPort: 80, hostPort: 9092 }]));
+    await eventually(() => ask(lab, "two", "127.0.0.1:9092")).toContain("kafka saw");
+    await lab.kubectl(`delete pod -n kube-system ${await brokerOn("two")}`);
+    await eventually(() =>
+      field(`pods ${BROKERS}`, ".items[*].status.containerStatuses[0].ready"),
+    ).toBe("true true");
+    await lab.kubectl("delete pod kafka");
+  });
+
   test("a rolling upgrade loses no packet and no address", async () => {
     const image = `docker.io/library/cocoon-net`;
     for (const node of ["one", "two"] as const)
@@ -121,7 +131,7 @@ export function testClusterLife(runtime?: () => Promise<string>): void {
     await lab.control.sh(
       "sed -i 's/newTag: [^ ]*/newTag: next/' deploy/node/local/kustomization.yaml",
     );
-    await lab.control.sh(commandsOf("Upgrade"));
+    await lab.control.sh(`OVERLAY=local; ${commandsOf("Upgrade")}`);
     await lab.node("one").signal("ping", "KILL");
     const answered =
       (await lab.node("one").sh("cat /var/log/ping.log")).match(/(?<=icmp_seq=)\d+(?= ttl)/g) ?? [];
