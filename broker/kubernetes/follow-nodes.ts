@@ -8,6 +8,7 @@ import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
 import type { PeerList } from "#core/cluster/peer-routes.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import { kubeletWarnings } from "#core/kubelet-warnings.ts";
+import { problemOf } from "#core/problems/table.ts";
 import { MINUTE, SECOND } from "#core/time.ts";
 import { type NodeRecord, readNodeRecord, writeNodeRecord } from "#state/node-record.ts";
 import { createKeeper } from "#broker/keeper.ts";
@@ -42,6 +43,14 @@ export interface NodeFollower extends Task {
 const RECHECK = 10 * SECOND;
 /** Between two questions to the link: while the range is in doubt, and while it is not. */
 const [PROBE_IN_DOUBT, PROBE] = [5 * SECOND, MINUTE];
+/** Kubernetes derives the taint from the condition, and would restore a deleted taint. */
+const NETWORK_AVAILABLE = JSON.stringify({
+  status: {
+    conditions: [
+      { type: "NetworkUnavailable", status: "False", reason: "CocoonNetIsUp", message: "" },
+    ],
+  },
+});
 
 const WHAT: Readonly<Record<RangeVerdict["state"], string>> = {
   open: "Addresses of this node may be in use twice",
@@ -136,11 +145,10 @@ export async function followNodes(
       return verdict === undefined && facts.isConnected ? PROBE : PROBE_IN_DOUBT;
     },
     trouble: ({ message, hint }) =>
-      health.warn("kubernetes-range", {
-        what: `The broker cannot check whether another machine uses ${subnet}`,
-        why: message,
-        next: hint,
-      }),
+      health.warn(
+        "kubernetes-range",
+        problemOf("kubernetes-range", { subnet, why: message, hint }),
+      ),
     recovered: () => health.clear("kubernetes-range"),
   });
 
@@ -153,25 +161,29 @@ export async function followNodes(
       learn({ isConnected: false });
       if (message !== failure) log.warn(message);
       failure = message;
-      const what = "Routes to other nodes are not updated";
-      health.warn("kubernetes-api", { what, why: message, next: hint });
+      health.warn("kubernetes-api", problemOf("kubernetes-api", { why: message, hint }));
     },
   });
 
   health.warn(
     "kubernetes-node",
     () =>
-      verdict && {
-        severity: "problem",
+      verdict &&
+      problemOf("kubernetes-node", {
         what: WHAT[verdict.state],
         why: verdict.why,
-        next: verdict.next,
-      },
+        advice: verdict.next,
+      }),
   );
   health.warn("kubelet", () => {
     const own = list?.nodes.get(name);
     const kubelet = { maxPods: own?.maxPods, isDualStack: own?.hasIpv6Range === true };
     return kubeletWarnings(kubelet, options.pool().size);
+  });
+  health.warn("network-unavailable", () => {
+    const reason = list?.nodes.get(name)?.networkUnavailable;
+    if (reason === undefined) return undefined;
+    return problemOf("network-unavailable", { node: name, reason, patch: NETWORK_AVAILABLE });
   });
   // After a boot, VMs would get their old addresses before the first answer.
   if (verdict !== undefined) {

@@ -13,6 +13,13 @@ export const KUBERNETES_PROBLEMS = {
     what: "The broker cannot check whether another machine uses {subnet}",
     advice: "{hint}",
   },
+  "network-unavailable": {
+    severity: "problem",
+    what: "Kubernetes schedules no pods on this node",
+    why: "the Node {node} has the condition NetworkUnavailable (reason: {reason}), and cocoon-net may only read Nodes",
+    advice: "if an earlier network left the condition, clear it",
+    run: "kubectl patch node {node} --subresource=status --patch {patch}",
+  },
   "kubelet/max-pods": {
     what: "Kubernetes may schedule pods here that get no address",
     why: "the kubelet's maxPods is {maxPods}, and the pool has {poolSize} addresses",

@@ -2,7 +2,7 @@
 
 import { generateKeyPairSync } from "node:crypto";
 import { writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { authority } from "#test/serve/access/serving.ts";
 import { startEtcd } from "./etcd-server.ts";
 import { kubernetesProgram } from "./kubernetes-program.ts";
@@ -43,6 +43,10 @@ export interface Kubernetes extends AsyncDisposable {
   as(person: Person): Promise<Kubectl>;
   /** Starts these of kube-controller-manager's controllers, each with its own name, as kubeadm has them. */
   control(...controllers: readonly string[]): Promise<void>;
+  /** Kills the API server, and waits until a new one is ready. */
+  restartApiServer(): Promise<void>;
+  /** Runs a line of the shell in which `kubectl` is root's. */
+  sh(line: string): Promise<string>;
 }
 
 export async function startKubernetes(): Promise<Kubernetes> {
@@ -54,30 +58,29 @@ export async function startKubernetes(): Promise<Kubernetes> {
     await startEtcd({ at: [{ namespace, ip: "127.0.0.1" }], flags: ["--unsafe-no-fsync"] }),
   );
   const files = await writeCredentials(folder);
-  const server = undo.use(
-    namespace.spawn([
-      await kubernetesProgram("kube-apiserver"),
-      `--etcd-servers=http://${etcd.members[0].address}`,
-      `--secure-port=${PORT}`,
-      `--advertise-address=${IP}`,
-      `--cert-dir=${folder}`,
-      `--token-auth-file=${files.tokens}`,
-      "--authorization-mode=RBAC",
-      "--service-cluster-ip-range=10.96.0.0/24",
-      "--service-account-issuer=https://kubernetes.default.svc",
-      `--service-account-key-file=${files.serviceAccounts}`,
-      `--service-account-signing-key-file=${files.serviceAccounts}`,
-      // As kubeadm has the aggregation layer; without a kube-proxy it has to find the pods by itself.
-      "--enable-aggregator-routing",
-      `--requestheader-client-ca-file=${files.frontAuthority}`,
-      "--requestheader-allowed-names=front-proxy-client",
-      "--requestheader-username-headers=X-Remote-User",
-      "--requestheader-group-headers=X-Remote-Group",
-      "--requestheader-extra-headers-prefix=X-Remote-Extra-",
-      `--proxy-client-cert-file=${files.proxyCertificate}`,
-      `--proxy-client-key-file=${files.proxyKey}`,
-    ]),
-  );
+  const apiServer = [
+    await kubernetesProgram("kube-apiserver"),
+    `--etcd-servers=http://${etcd.members[0].address}`,
+    `--secure-port=${PORT}`,
+    `--advertise-address=${IP}`,
+    `--cert-dir=${folder}`,
+    `--token-auth-file=${files.tokens}`,
+    "--authorization-mode=RBAC",
+    "--service-cluster-ip-range=10.96.0.0/24",
+    "--service-account-issuer=https://kubernetes.default.svc",
+    `--service-account-key-file=${files.serviceAccounts}`,
+    `--service-account-signing-key-file=${files.serviceAccounts}`,
+    // As kubeadm has the aggregation layer; without a kube-proxy it has to find the pods by itself.
+    "--enable-aggregator-routing",
+    `--requestheader-client-ca-file=${files.frontAuthority}`,
+    "--requestheader-allowed-names=front-proxy-client",
+    "--requestheader-username-headers=X-Remote-User",
+    "--requestheader-group-headers=X-Remote-Group",
+    "--requestheader-extra-headers-prefix=X-Remote-Extra-",
+    `--proxy-client-cert-file=${files.proxyCertificate}`,
+    `--proxy-client-key-file=${files.proxyKey}`,
+  ];
+  let server = undo.use(namespace.spawn(apiServer));
   const program = await kubernetesProgram("kubectl");
   let made = 0;
   const kubeconfigOf = async (user: object) => {
@@ -123,6 +126,16 @@ export async function startKubernetes(): Promise<Kubernetes> {
     root,
     as: ({ name, groups = [], extra = {} }) =>
       kubectlOf({ token: "root", as: name, "as-groups": groups, "as-user-extra": extra }),
+    async restartApiServer() {
+      await server[Symbol.asyncDispose]();
+      server = cleanUp.use(namespace.spawn(apiServer));
+      await waitFor(isReady, { what: "Kubernetes" });
+    },
+    async sh(line) {
+      const KUBECONFIG = await kubeconfigOf({ token: "root" });
+      const PATH = `${dirname(program)}:${process.env["PATH"]}`;
+      return namespace.exec(["sh", "-ec", line], { env: { HOME: folder, KUBECONFIG, PATH } });
+    },
     async control(...controllers) {
       const own = join(folder, `controllers-${made}`);
       const kubeconfig = await kubeconfigOf({ token: "controllers" });
