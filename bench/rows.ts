@@ -2,6 +2,7 @@
 
 import type { Row } from "./row.ts";
 import { clusterRows } from "#bench/rows/cluster.ts";
+import { kubernetesRow } from "#bench/rows/kubernetes.ts";
 import { moveRows } from "#bench/rows/moves.ts";
 import { guestRows } from "#bench/rows/guests.ts";
 import { idleRow } from "#bench/rows/idle.ts";
@@ -21,6 +22,7 @@ const rows: readonly Row[] = [
   ...podRows,
   ...clusterRows,
   ...moveRows,
+  kubernetesRow,
   ...poolsRows,
   pageRow,
 ];
