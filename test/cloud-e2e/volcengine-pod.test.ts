@@ -14,7 +14,7 @@ const POD = `mount -t tmpfs none /etc/systemd; mount -t tmpfs none host-programs
 
 test("a pod leaves slots to other pods, and excludes its interfaces from the host's networkd", async () => {
   await using world = await openVolcengineWorld({ settings: AT_ONCE });
-  const { folder, namespace, command, env, etc } = world.node;
+  const { folder, namespace, command, env } = world.node;
   await mkdir(join(folder, "image/cocoon-net/cni"), { recursive: true });
   await mkdir(join(folder, "host-programs"));
   const reloads = join(folder, "reloads");
@@ -34,7 +34,7 @@ test("a pod leaves slots to other pods, and excludes its interfaces from the hos
       { cwd: folder, env: { ...env, PATH: `${folder}/host-programs:${process.env["PATH"]}` } },
     );
   const init = `init --platform volcengine --subnet ${world.subnet}`;
-  const exclusions = etc("systemd/network/05-cocoon-net.network");
+  const exclusions = world.node.etc("systemd/network/05-cocoon-net.network");
 
   const hidden = await inPod(false, `${init} --dry-run`);
   expect(hidden.stdout + hidden.stderr).toMatch(/not\s+excluded\s+from\s+systemd-networkd/);
