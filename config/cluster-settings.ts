@@ -48,4 +48,9 @@ export const clusterSettings = {
       "Fetch the address of a VM that has just left another node (local, GKE; docs/cluster.md).",
     usedBy: ["daemon"],
   }),
+  clusterNames: setting("switch", "cluster-names", offByDefault, {
+    meaning:
+      "Keep the trusted VM names of all nodes in hosts/cluster of the state folder (docs/hypervisors.md).",
+    usedBy: ["daemon"],
+  }),
 } as const;

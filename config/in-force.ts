@@ -112,6 +112,7 @@ const NEEDS: Partial<Record<SettingName, SettingName>> = {
   reclaimer: "store",
   rejoin: "store",
   follow: "store",
+  clusterNames: "store",
   bootGate: "kubernetes",
   rangeCheck: "kubernetes",
   webTlsCert: "webAddr",

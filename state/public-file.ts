@@ -1,6 +1,6 @@
 // Writes a file that other users' programs read, in a folder of its own.
 
-import { chmod, mkdir } from "node:fs/promises";
+import { chmod, mkdir, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import { replaceFile } from "./replace-file.ts";
 
@@ -10,3 +10,5 @@ export async function replacePublicFile(path: string, text: string): Promise<voi
   if ((await mkdir(folder, { recursive: true })) !== undefined) await chmod(folder, 0o755);
   await replaceFile(path, text, 0o644);
 }
+
+export const removePublicFile = (path: string): Promise<void> => rm(path, { force: true });

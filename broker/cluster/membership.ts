@@ -43,6 +43,7 @@ export interface MembershipOptions extends LoopOptions {
 export type Standing = { readonly epoch: number } | { readonly reason: string };
 
 export interface Membership extends Task {
+  readonly storeLink: MembershipOptions["storeLink"];
   standing(): Standing;
   /** While it is a member: what it is, and its way to the store. */
   joined(): Joined | undefined;
@@ -94,6 +95,7 @@ export function createMembership(options: MembershipOptions): Membership {
 
   return {
     name: "cluster",
+    storeLink,
     joined,
     standing() {
       const epoch = joined()?.member.epoch;

@@ -1,20 +1,20 @@
-// Task: keeps a hosts file of the trusted VM names, for a DNS server to serve.
+// Task: keeps the hosts files of the trusted VM names, for a DNS server to serve.
 
 import { listFirst } from "#core/first-few.ts";
+import { type RemoteVm, clusterHosts } from "#core/ledger/cluster-hosts.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
-import { vmHosts } from "#core/ledger/vm-hosts.ts";
+import { type VmHosts, vmHosts } from "#core/ledger/vm-hosts.ts";
 import { MINUTE, type Millis } from "#core/time.ts";
 import { problemOf } from "#core/problems/table.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import type { Health } from "#broker/telemetry/health.ts";
-import { replacePublicFile } from "#state/public-file.ts";
+import { removePublicFile, replacePublicFile } from "#state/public-file.ts";
 import { readBounded } from "#state/read-bounded.ts";
 
 const SETTLE: Millis = 200;
 const MAX_BYTES = 32 * 1024 * 1024;
 /** Names that one report lists. */
 const SHOWN = 5;
-const HEADER = "# The trusted names of this node's VMs. cocoon-net replaces this file.\n";
 const [FILE, NAMES] = ["hosts-file", "vm-names"] as const;
 
 export interface HostsFileOptions {
@@ -22,10 +22,15 @@ export interface HostsFileOptions {
   readonly ledger: Ledger;
   readonly onCommit: (action: () => void) => void;
   readonly health: Pick<Health, "warn" | "clear">;
+  /** Subscribes to the VMs of the other nodes. Without it, there is no file for the cluster. */
+  readonly followCluster?: ((take: (vms: readonly RemoteVm[]) => void) => void) | undefined;
 }
 
-export function createHostsFile({ folder, ledger, onCommit, health }: HostsFileOptions): Keeper {
-  const path = `${folder}/vms`;
+export function createHostsFile(options: HostsFileOptions): Keeper {
+  const { folder, ledger, onCommit, health, followCluster } = options;
+  const [path, clusterPath] = [`${folder}/vms`, `${folder}/cluster`];
+  /** Undefined until the store has answered. Until then, the last broker's file stays. */
+  let remote: readonly RemoteVm[] | undefined;
   let hasNames = false;
   const keeper = createKeeper({
     name: "hosts file",
@@ -34,21 +39,40 @@ export function createHostsFile({ folder, ledger, onCommit, health }: HostsFileO
     trouble: ({ message: why }) => health.warn(FILE, problemOf(FILE, { path, why })),
     recovered: () => health.clear(FILE),
     async look() {
-      const { entries, colliding } = vmHosts(ledger);
-      hasNames = entries.length + colliding.length > 0;
+      const own = vmHosts(ledger);
+      const all = remote && clusterHosts(own, remote);
+      const { colliding } = all ?? own;
+      hasNames = own.entries.length + own.colliding.length > 0;
       const names = listFirst(
         colliding.map((name) => `"${name}"`),
         SHOWN,
       );
       health.warn(NAMES, colliding.length === 0 ? [] : problemOf(NAMES, { names }));
-      const text = HEADER + entries.map(({ ip, name }) => `${ip} ${name}\n`).join("");
-      const found = await readBounded(path, MAX_BYTES).catch(() => undefined);
-      if (text !== found) await replacePublicFile(path, text);
+      const isChanged = await write(path, textOf("this node's", own));
+      // dnsmasq keeps an entry of both files once, and drops it when it leaves the first. It must then read the second again.
+      if (all !== undefined) await write(clusterPath, textOf("the cluster's", all), isChanged);
+      if (followCluster === undefined) await removePublicFile(clusterPath);
     },
+  });
+  followCluster?.((vms) => {
+    remote = vms;
+    keeper.touch();
   });
   onCommit(() => {
     const mayHaveNames = !ledger.names.named().next().done || !ledger.vms.all().next().done;
     if (hasNames || mayHaveNames) keeper.touch();
   });
   return keeper;
+}
+
+const textOf = (whose: string, { entries }: VmHosts): string =>
+  `# The trusted names of ${whose} VMs. cocoon-net replaces this file.\n` +
+  entries.map(({ ip, name }) => `${ip} ${name}\n`).join("");
+
+/** Returns whether it replaced the file. */
+async function write(path: string, text: string, isForced = false): Promise<boolean> {
+  const found = await readBounded(path, MAX_BYTES).catch(() => undefined);
+  if (text === found && !isForced) return false;
+  await replacePublicFile(path, text);
+  return true;
 }

@@ -5,6 +5,7 @@ import { BrokerError } from "#core/errors.ts";
 import { concernsVmRecord } from "#core/ledger/record.ts";
 import type { VmHandlerOptions } from "#broker/api/vm-handlers.ts";
 import type { ClusterPart } from "#broker/cluster/join-cluster.ts";
+import { followVmNames } from "#broker/cluster/vm-names.ts";
 import { createRouterVms } from "#broker/guards/router-vms.ts";
 import type { Gate } from "#broker/leasing/gate.ts";
 import { createStaticAddresses } from "#broker/leasing/static-addresses.ts";
@@ -42,7 +43,15 @@ export function followVmRecords(
   served.onChange(() => services.guards.setRoutes(served.config.dhcpRoutes));
   const routes = openSourceRoutes(host.netlink, config.bridge);
   const routers = createRouterVms({ ...host, bridge: services.bridge, grants, routes });
-  return [statics, routers, createHostsFile({ ...services, folder: config.hostsPath, health })];
+  const storeLink = config.clusterNames ? gate.membership?.storeLink : undefined;
+  const hostsFile = createHostsFile({
+    ...services,
+    folder: config.hostsPath,
+    health,
+    followCluster:
+      storeLink && ((take) => followVmNames(storeLink, served.recorded.nodeName, take)),
+  });
+  return [statics, routers, hostsFile];
 }
 
 /** Where the cluster's ranges are needed, the result throws while they cannot be read. */

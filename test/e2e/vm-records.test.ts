@@ -245,6 +245,7 @@ test("a VM gets its trusted name, and dnsmasq resolves only such names", async (
   await waitFor(async () => (await lookUp("db-1")).includes(db.ip), {
     what: `db-1 in ${dns.stderr()}`,
   });
+  expect(await lookUp("db-1.vm.internal")).toContain(db.ip);
   expect(await hosts()).not.toContain(liar.ip);
 
   await node.cocoonNet("reserve", "--vm", "a b#", "--mac", mac(3));
