@@ -84,7 +84,6 @@ const NOT_YET_STAGED: readonly string[] = [
   "conntrack",
   "lost rules/service",
   "lost rules/ufw",
-  "peer-routes/foreign-route",
   "enlarge/by-hand",
   "enlarge/movable",
   "enlarge/size",

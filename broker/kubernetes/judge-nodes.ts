@@ -63,6 +63,7 @@ export function peersOf(nodes: Nodes, own: string): PeerList {
     (agent === "unknown" && address !== undefined && hostAddresses.has(address));
   return {
     ranges: merged(all.flatMap(({ podCidr }) => podCidr ?? [])),
+    self: nodes.get(own)?.address,
     peers: all
       .filter((node) => node.name !== own && !isVirtual(node))
       .flatMap(({ name, address, podCidr }) =>

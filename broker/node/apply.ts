@@ -28,6 +28,7 @@ import {
   type NodeTable,
   type TakenOver,
 } from "./machine.ts";
+import { type MovedUplink, movedUplink } from "./moved-uplink.ts";
 import { overlapProblems } from "./overlaps.ts";
 import { type NodeStep, describeStep, itemOf, makeStep } from "./step.ts";
 import { judgeBridge } from "./takeover.ts";
@@ -41,6 +42,7 @@ export interface NodeReport {
   readonly closed: boolean;
   /** Ports of the bridge that lead into other namespaces, and were made with another MTU than it has now. */
   readonly otherMtu: readonly NodeLink[];
+  readonly moved?: MovedUplink | undefined;
   /** The iptables rules before the steps. Undefined where the broker does not manage them. */
   readonly rules?: NodeRules | undefined;
 }
@@ -63,7 +65,7 @@ export async function planNode(network: NodeNetwork, ports: NodePorts): Promise<
  * ranges cannot be written, those that stand stay, and where none stands the bridge forwards nothing.
  */
 export async function applyNode(network: NodeNetwork, ports: NodePorts): Promise<NodeReport> {
-  const { steps, before, otherMtu, found, rules, released } = await look(network, ports);
+  const { steps, before, otherMtu, found, rules, released, moved } = await look(network, ports);
   remember(ports, steps, before);
   const made: NodeStep[] = [];
   const undropped = undroppedRanges(network);
@@ -90,7 +92,7 @@ export async function applyNode(network: NodeNetwork, ports: NodePorts): Promise
   }
   if (made.some(restoresNat)) problems.push(...(await deleteUntranslatedFlows(network, ports)));
   forget(ports, released);
-  return { made, problems, closed, otherMtu, rules };
+  return { made, problems, closed, otherMtu, rules, moved };
 }
 
 const restoresNat = (step: NodeStep): boolean =>
@@ -137,6 +139,7 @@ async function look(
   otherMtu: readonly NodeLink[];
   /** Problems that no step solves. */
   found: readonly NodeProblem[];
+  moved: MovedUplink | undefined;
   rules: NodeRules | undefined;
   released: Readonly<Record<string, string>>;
 }> {
@@ -190,6 +193,7 @@ async function look(
             ...dnatProblems(desired, rules, ports.sysctls),
           ]),
     ],
+    moved: await movedUplink(network, links, ports.routing),
     rules,
     released,
     otherMtu: links.filter(

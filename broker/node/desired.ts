@@ -25,6 +25,10 @@ export interface NodeNetwork extends BridgeBlocks {
   readonly secondaryNics: readonly string[];
   /** The interfaces of the default routes, such as a VPN's. */
   readonly exitNics?: readonly string[];
+  /** The interfaces that lead to the cluster's other nodes. */
+  readonly peerNics?: readonly string[];
+  /** The other nodes route through the primary NIC's address. */
+  readonly isPrimaryNextHop?: boolean;
   /** The ranges of the cluster's other nodes. */
   readonly clusterCidrs?: readonly Prefix[];
   readonly masquerade: boolean;
@@ -214,14 +218,17 @@ function dropRules(network: NodeNetwork): readonly string[] {
 }
 
 /**
- * The VPC delivers through the secondary NICs, or through the primary one if there are none. Every other way out carries only
- * what guests begin, and the replies.
+ * The VPC delivers through the secondary NICs, or through the primary one if there are none. So does a separate link between the
+ * nodes. Every other way out carries only what guests begin, and the replies.
  */
 function forwardRules(network: NodeNetwork): readonly string[] {
   const { bridge, primaryNic, secondaryNics, exitNics = [], clusterCidrs = [] } = network;
   if (isWildcard(bridge)) return [];
   const primary = primaryNic === undefined ? [] : [primaryNic];
-  const delivering = secondaryNics.length === 0 ? primary : secondaryNics;
+  const between = (network.peerNics ?? []).filter((nic) => !exitNics.includes(nic));
+  const delivering = [
+    ...new Set([...(secondaryNics.length === 0 ? primary : secondaryNics), ...between]),
+  ];
   const exits = [...new Set([...primary, ...exitNics])].filter((nic) => !delivering.includes(nic));
   const named = (nics: readonly string[]) => nics.filter((nic) => !isWildcard(nic));
   return [
@@ -235,7 +242,7 @@ function forwardRules(network: NodeNetwork): readonly string[] {
       `-i ${nic} -o ${bridge} -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT`,
     ]),
     // A router outside the cluster still sends a moved address to the node of its block.
-    ...named(primary).flatMap((nic) =>
+    ...named([...new Set([...primary, ...between])]).flatMap((nic) =>
       lentSubnets(network).map((cidr) => `${destination(cidr)}-i ${nic} -o ${nic} -j ACCEPT`),
     ),
     ...ofIpv4(clusterCidrs).flatMap((cidr) => [

@@ -39,6 +39,7 @@ export async function removeNode(config: Config, pool: PoolFile, extent?: Extent
     const refusals = [
       ...(await peers.apply({ set: [], remove: await peerRemovals(peers) })),
       ...(await peers.proxy([], [])),
+      ...(await peers.announce([])),
     ];
     const removals = uplinkRemovals(await uplinks.observe());
     const answers = await uplinks.apply(removals);

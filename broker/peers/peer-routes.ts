@@ -2,11 +2,13 @@
 
 import { isDeepStrictEqual } from "node:util";
 import type { Ip } from "#core/address/address.ts";
-import type { Prefix } from "#core/address/prefix.ts";
+import { type Prefix, containsIp, isSingle } from "#core/address/prefix.ts";
 import {
+  type HostPath,
   type HostRouting,
   type PeerList,
   type RoutePlan,
+  distantNodes,
   guestRanges,
   planPeerRoutes,
 } from "#core/cluster/peer-routes.ts";
@@ -14,10 +16,12 @@ import { BrokerError, asError } from "#core/errors.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
 import { problemOf } from "#core/problems/table.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
-import type { Task } from "#broker/task.ts";
+import { type Task, runTasks } from "#broker/task.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import { peerFileText, readPeerFile, writePeerFile } from "./peer-file.ts";
-import { unroutedReports } from "./unrouted-reports.ts";
+import { isVirtual } from "./node-address.ts";
+import { type SendEchoes, createRouteProbes } from "./route-probes.ts";
+import { probeReports, unroutedReports } from "./unrouted-reports.ts";
 
 /** Between two looks for one kind of cause. A new list does not wait for the looks that the kernel's changes have caused. */
 const REST: Millis = SECOND / 4;
@@ -28,6 +32,11 @@ const [ROUTES, FAILED, FILE] = ["peer-routes", "peer-routes-failed", "peer-file"
 
 export interface PeerRoutePort {
   observe(): Promise<HostRouting>;
+  /** How the host reaches these addresses. Call it after `observe`. */
+  paths(ips: readonly Ip[]): Promise<ReadonlyMap<Ip, HostPath>>;
+  readonly echo: SendEchoes;
+  /** Lists exactly these prefixes for a routing daemon. Call it after `observe`. Returns the kernel's refusals. */
+  announce(prefixes: readonly Prefix[]): Promise<readonly Error[]>;
   /** Returns the kernel's refusals. */
   apply(plan: Pick<RoutePlan, "set" | "remove">): Promise<readonly Error[]>;
   /** Answers ARP for exactly these addresses on these interfaces. Returns the kernel's refusals. */
@@ -53,7 +62,9 @@ export interface PeerRoutes extends Task {
   isOff(): boolean;
   /** The destinations that keep a guest's source address and pass the firewall. */
   ranges(): readonly Prefix[];
-  /** Sets the one listener for changes of {@link PeerRoutes.ranges}. */
+  /** The interfaces that lead to other nodes. */
+  nics(): readonly string[];
+  /** Sets the one listener for changes of {@link PeerRoutes.ranges} and {@link PeerRoutes.nics}. */
   onRanges(listener: () => void): void;
 }
 
@@ -93,6 +104,15 @@ export async function openPeerRoutes(
   stored ??= list && peerFileText(list);
   let isKnown = stored !== "";
   let ranges: readonly Prefix[] = [];
+  let nics: readonly string[] = [];
+  const probes = createRouteProbes(port.echo);
+  const prober = createKeeper({
+    name: "route probes",
+    // A new node needs a moment to set up its bridge.
+    settle: SECOND,
+    look: () => probes.round(),
+    trouble: ({ message }) => options.log(`cannot probe the routes to other nodes: ${message}`),
+  });
   let rangesChanged: (() => void) | undefined;
   let mayHaveRoutes = stored !== undefined;
 
@@ -113,12 +133,29 @@ export async function openPeerRoutes(
     mayHaveRoutes = true;
     if (wanted !== undefined) await persist(peerFileText(wanted));
     const host = await port.observe();
-    const plan = planPeerRoutes(wanted ?? NO_PEERS, options.own(), host);
-    const before = ranges;
-    ranges = guestRanges(wanted ?? NO_PEERS, host);
-    if (!isDeepStrictEqual(before, ranges)) rangesChanged?.();
-    health.warn(ROUTES, unroutedReports(plan.unrouted));
-    const [refusal] = [...(await port.apply(plan)), ...(await port.proxy(plan.hosted, plan.nics))];
+    const [peers, own] = [wanted ?? NO_PEERS, options.own()];
+    const paths = await port.paths(distantNodes(peers, host));
+    const plan = planPeerRoutes(peers, own, { ...host, paths });
+    const before = [ranges, nics];
+    [ranges, nics] = [guestRanges(peers, host), plan.nics];
+    if (!isDeepStrictEqual(before, [ranges, nics])) rangesChanged?.();
+    const reports = [
+      ...unroutedReports(plan.unrouted),
+      ...host.addresses
+        .filter((one) => one.ip === peers.self && isVirtual(one, host.addresses))
+        .map(({ ip }) => problemOf("peer-routes/virtual-address", { address: ip })),
+    ];
+    health.warn(ROUTES, () => [...reports, ...probeReports(probes.findings())]);
+    const [refusal] = [
+      ...(await port.apply(plan)),
+      ...(await port.proxy(plan.hosted, plan.nics)),
+      ...(await port.announce(wanted === undefined ? [] : own)),
+    ];
+    const ownBlocks = own.flatMap((block) => {
+      const gateway = host.gateways?.find((ip) => containsIp(block, ip));
+      return gateway === undefined || isSingle(block) ? [] : { block, gateway };
+    });
+    if (probes.set(plan.indirect, ownBlocks)) prober.touch();
     if (refusal !== undefined) throw new BrokerError("system-failure", `cannot ${refusal.message}`);
     if (plan.set.length + plan.remove.length > 0)
       options.log(`routes to other nodes: ${plan.set.length} set, ${plan.remove.length} removed`);
@@ -140,10 +177,11 @@ export async function openPeerRoutes(
   await keeper.begin(signal);
   return {
     name: keeper.name,
-    run: (until) => keeper.run(until),
+    run: (until) => runTasks([keeper, prober], until),
     touch: () => void (mayHaveRoutes && onHostChange()),
     isOff: () => isKnown && list === undefined,
     ranges: () => ranges,
+    nics: () => nics,
     onRanges: (listener) => void (rangesChanged = listener),
     set(next) {
       [list, isKnown] = [next, true];

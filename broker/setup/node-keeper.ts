@@ -93,7 +93,9 @@ export function createNodeKeeper(options: NodeKeeperOptions): NodeKeeper {
     };
     for (const item of isNew ? [] : repaired)
       if (contests.repaired(item)) options.contested(item, () => contests.current());
-    const problems = report.problems.map(({ item, error }) => `${item}: ${error.message}`).join();
+    const problems =
+      report.problems.map(({ item, error }) => `${item}: ${error.message}`).join() +
+      (report.moved?.to ?? "");
     if (report.made.length > 0 || problems !== lastProblems) options.onReport(report);
     lastProblems = problems;
     const others = report.otherMtu.map(({ name, mtu }) => `${name} ${mtu}`).join();

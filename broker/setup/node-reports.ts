@@ -3,12 +3,14 @@
 import { inWords } from "#core/errors.ts";
 import type { ContainerLease } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
+import { listFirst } from "#core/first-few.ts";
+import { problemOf } from "#core/problems/table.ts";
 import type { NodeItem } from "#api/contract.ts";
 import type { NodeReport } from "#broker/node/apply.ts";
 import { describeStep, itemOf, kindOf } from "#broker/node/step.ts";
 import { lostRuleReports } from "./lost-rule-reports.ts";
 import type { NodeKeeperOptions } from "./node-keeper.ts";
-import type { Health, ProblemReport } from "#broker/telemetry/health.ts";
+import type { Health } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
 
 /** Items whose last state status shows; the oldest give way. */
@@ -32,6 +34,14 @@ export function nodeReports(
     const oldest = items.keys().next().value;
     if (items.size > MAX_ITEMS && oldest !== undefined) items.delete(oldest);
   };
+  let moved: NodeReport["moved"];
+  let contests = (): readonly string[] => [];
+  health.warn("setup", () => [
+    ...(moved === undefined ? [] : [problemOf("setup/moved-uplink", { ...moved })]),
+    ...(contests().length === 0
+      ? []
+      : [problemOf("setup/contested", { items: listFirst(contests(), SHOWN) })]),
+  ]);
   return {
     onReport(report: NodeReport) {
       const failing = new Set(report.problems.map(({ item }) => item));
@@ -50,6 +60,7 @@ export function nodeReports(
         keep({ item, state: "failed", detail: error.message });
         health.setItem(item, inWords(error));
       }
+      moved = report.moved;
       health.closed = report.closed;
       health.setup = [...items.values()];
       telemetry.log.info(
@@ -80,7 +91,7 @@ export function nodeReports(
         lease.attachment !== undefined && lease.since >= time ? lease.owner.containerId : [],
       ),
     contested(item, current) {
-      health.warn("setup", () => contestReport(current()));
+      contests = current;
       telemetry.log.warn({ item }, `another program keeps changing ${item}`);
     },
     trouble(error) {
@@ -88,15 +99,6 @@ export function nodeReports(
       telemetry.log.warn({ code: error.code }, error.message);
     },
     recovered: () => health.clear("node"),
-  };
-}
-
-function contestReport(items: readonly string[]): ProblemReport | undefined {
-  if (items.length === 0) return undefined;
-  return {
-    what: `Another program keeps changing ${items.slice(0, SHOWN).join(", ")}`,
-    why: "the broker repairs each change, but guests may lose packets until it has",
-    next: "stop the job that reloads the firewall or the network settings; nft monitor names a process that changes rules",
   };
 }
 

@@ -20,6 +20,7 @@ import { openLinks } from "#broker/linux/links.ts";
 import type { Netlink } from "#broker/linux/netlink/netlink.ts";
 import { hostAddresses as addressesBesideBridge } from "#broker/linux/peer-routes.ts";
 import type { PortKernel } from "#broker/node/port-kernel.ts";
+import { nextHopFirst } from "#broker/peers/node-address.ts";
 import type { PeerRoutes } from "#broker/peers/peer-routes.ts";
 import type { Services } from "#broker/start/assemble.ts";
 import type { Task } from "#broker/task.ts";
@@ -57,13 +58,14 @@ export async function wireCluster(parts: ClusterParts, signal: AbortSignal): Pro
       leases.map((lease) => ({ lease })),
     );
   const { peerRoutes } = parts;
+  const nextHop = nextHopFirst(recorded.primaryNIC);
   const peers =
     store === undefined || isCloud(recorded.platform)
       ? undefined
       : {
           node: recorded.nodeName,
           nic: recorded.primaryNIC,
-          addresses: () => addressesBesideBridge(parts.netlink, config.bridge),
+          addresses: async () => nextHop(await addressesBesideBridge(parts.netlink, config.bridge)),
           set: (list: PeerList | undefined) => peerRoutes.set(list),
         };
   const kubernetes =

@@ -45,7 +45,11 @@ export async function setUpNetwork(host: Host): Promise<Network> {
   const keeper = createNodeKeeper({
     async network() {
       const file = await withNicNames(served.recorded, nics.byMac);
-      return nodeNetworkOf(file, served.config, await mtu.look(file), peerRoutes.ranges());
+      return {
+        ...nodeNetworkOf(file, served.config, await mtu.look(file), peerRoutes.ranges()),
+        peerNics: peerRoutes.nics(),
+        isPrimaryNextHop: config.store !== undefined,
+      };
     },
     ports,
     now,

@@ -1,6 +1,6 @@
 // Decides the routes to other nodes' blocks, from a plain list of peers and the host's routing table.
 
-import type { Ip } from "#core/address/address.ts";
+import { type Ip, ipFromNumber } from "#core/address/address.ts";
 import {
   type Prefix,
   containsIp,
@@ -26,6 +26,8 @@ export interface PeerList {
   readonly ranges: readonly Prefix[];
   /** Parts of the ranges that are kept for other uses, such as the nodes' own network. */
   readonly reserved?: readonly Prefix[] | undefined;
+  /** The address through which the other nodes route, where this node does not choose it. */
+  readonly self?: Ip | undefined;
   /** Without this node. */
   readonly peers: readonly Peer[];
 }
@@ -33,6 +35,17 @@ export interface PeerList {
 export interface PeerRoute {
   readonly block: Prefix;
   readonly via: Ip;
+  /** The index of the interface, where the next hop is a router. */
+  readonly link?: number | undefined;
+}
+
+/** How the host reaches an address outside its own networks. */
+export interface HostPath {
+  readonly link: number;
+  readonly nic: string;
+  readonly source?: Ip | undefined;
+  /** Undefined for a router that has only an IPv6 address. Such a path is left to the host's own routes. */
+  readonly via: Ip | undefined;
 }
 
 export interface HostRouting {
@@ -41,7 +54,12 @@ export interface HostRouting {
     readonly ip: Ip;
     readonly network: Prefix;
     readonly nic: string;
+    readonly deprecated?: true | undefined;
   }[];
+  /** The addresses of the guests' bridge. */
+  readonly gateways?: readonly Ip[];
+  /** For the addresses that {@link distantNodes} lists. An unreachable one is missing. */
+  readonly paths?: ReadonlyMap<Ip, HostPath>;
   readonly ours: readonly PeerRoute[];
   /** Other owners' routes in the main table. */
   readonly foreign: readonly { readonly block: Prefix; readonly via: Ip | undefined }[];
@@ -53,12 +71,25 @@ export type UnroutedReason =
   | "host-network"
   | "no-address"
   | "bad-next-hop"
-  | "foreign-route"
-  | "other-link";
+  | "same-address"
+  | "unreachable";
 
 export interface Unrouted extends Pick<Peer, "node" | "address"> {
   readonly block: Prefix;
   readonly reason: UnroutedReason;
+}
+
+/** A block whose packets go to a router first, so that only a probe shows whether they arrive. */
+export interface IndirectBlock {
+  readonly node: string;
+  readonly address: Ip;
+  readonly block: Prefix;
+  /** This node's address on the way there. */
+  readonly source: Ip | undefined;
+  /** An address of the block that this node does not have. */
+  readonly probe: Ip;
+  /** Another owner's route leads elsewhere than to the node. */
+  readonly isDiverted: boolean;
 }
 
 export interface RoutePlan {
@@ -66,11 +97,19 @@ export interface RoutePlan {
   readonly set: readonly PeerRoute[];
   readonly remove: readonly PeerRoute[];
   readonly unrouted: readonly Unrouted[];
+  readonly indirect: readonly IndirectBlock[];
   /** Addresses that have moved here. The node answers ARP for them, so that their own node can find them without the store. */
   readonly hosted: readonly Ip[];
   /** The interfaces that lead to peers. */
   readonly nics: readonly string[];
 }
+
+const isOnLink = ({ addresses }: Pick<HostRouting, "addresses">, address: Ip): boolean =>
+  addresses.some(({ network }) => containsIp(network, address));
+
+/** The addresses of the peers that lie in none of the host's networks. */
+export const distantNodes = ({ peers }: PeerList, host: HostRouting): readonly Ip[] =>
+  peers.flatMap(({ address }) => (address === undefined || isOnLink(host, address) ? [] : address));
 
 /** `own`: the blocks and single addresses that this node serves. */
 export function planPeerRoutes(
@@ -85,35 +124,64 @@ export function planPeerRoutes(
   const foreign = new Map(host.foreign.map(({ block, via }) => [formatPrefix(block), via]));
   const wanted = new Map<string, PeerRoute>();
   const unrouted: Unrouted[] = [];
+  const indirect: IndirectBlock[] = [];
+  const nics = new Set<string>();
+  const local = new Set([...(host.gateways ?? []), ...own.filter(isSingle).map(prefixAddress)]);
+  /** A block is routed the way its node is reached. Another owner's route stays. */
+  function route(node: string, address: Ip, block: Prefix): void {
+    const text = formatPrefix(block);
+    const near = host.addresses.find(({ network }) => containsIp(network, address));
+    const path =
+      near === undefined
+        ? host.paths?.get(address)
+        : { nic: near.nic, via: address, link: undefined, source: near.ip };
+    if (path === undefined)
+      return void unrouted.push({ node, address, block, reason: "unreachable" });
+    const via = foreign.has(text) ? foreign.get(text) : path.via;
+    nics.add(path.nic);
+    if (via !== undefined && !foreign.has(text)) wanted.set(text, { block, via, link: path.link });
+    if (near === undefined || via !== address)
+      indirect.push({
+        node,
+        address,
+        block,
+        source: path.source,
+        probe: probeIn(block, local),
+        isDiverted: via !== path.via,
+      });
+  }
   for (const claim of claims) {
     const { node, address, prefix: block } = claim;
     const skip = (reason: UnroutedReason): void =>
       void unrouted.push({ node, address, block, reason });
-    const text = formatPrefix(block);
     if (block.family !== 4 || !list.ranges.some((range) => containsPrefix(range, block)))
       skip("outside-ranges");
     else if (disputed.has(claim)) skip("disputed");
     else if (host.addresses.some(({ network }) => overlaps(network, block))) skip("host-network");
     else if (address === undefined) skip("no-address");
-    else if (isGuestAddress(list, address) || host.addresses.some(({ ip }) => ip === address))
-      skip("bad-next-hop");
-    else if (foreign.has(text)) {
-      // An operator's route through the same next hop does the job.
-      if (foreign.get(text) !== address) skip("foreign-route");
-    } else if (!host.addresses.some(({ network }) => containsIp(network, address)))
-      skip("other-link");
-    else wanted.set(text, { block, via: address });
+    else if (host.addresses.some(({ ip }) => ip === address)) skip("same-address");
+    else if (isGuestAddress(list, address)) skip("bad-next-hop");
+    else route(node, address, block);
   }
-  const standing = new Set(host.ours.map(routeText));
+  const standing = new Map(host.ours.map((one) => [routeText(one), one.link]));
+  const stands = (one: PeerRoute): boolean =>
+    standing.has(routeText(one)) &&
+    (one.link === undefined || one.link === standing.get(routeText(one)));
   return {
-    set: [...wanted.values()].filter((route) => !standing.has(routeText(route))),
+    set: [...wanted.values()].filter((one) => !stands(one)),
     remove: host.ours.filter(({ block }) => !wanted.has(formatPrefix(block))),
     unrouted,
+    indirect,
     hosted: own.filter(isSingle).map(prefixAddress),
-    nics: host.addresses
-      .filter(({ network }) => wanted.values().some(({ via }) => containsIp(network, via)))
-      .map(({ nic }) => nic),
+    nics: [...nics].toSorted(),
   };
+}
+
+/** Usually the block's gateway. A node has that address itself while it serves a moved address of the block. */
+function probeIn(block: Prefix, local: ReadonlySet<Ip>): Ip {
+  let value = isSingle(block) ? block.base : block.base + 1n;
+  while (!isSingle(block) && local.has(ipFromNumber(4, value))) value += 1n;
+  return ipFromNumber(4, value);
 }
 
 export const routeText = ({ block, via }: PeerRoute): string => `${formatPrefix(block)} via ${via}`;

@@ -62,6 +62,17 @@ export const HOST_PROBLEMS = {
   "settings/iptables": { what: IDLE, advice: "remove {key}, and set skip-iptables: true instead" },
   node: { what: "The node's network cannot be set up", advice: RETRIES },
   setup: { what: "Part of the node's network set-up is wrong", advice: RETRIES },
+  "setup/contested": {
+    what: "Another program keeps changing {items}",
+    why: "the broker repairs each change, but guests may lose packets until it has",
+    advice: "stop the job that keeps reloading the firewall or the network settings",
+  },
+  "setup/moved-uplink": {
+    severity: "problem",
+    what: "Other hosts may not reach this node's VMs and pods",
+    why: "the primary NIC is {from}, but the node is now connected through {to}",
+    run: `cocoon-net adopt --platform local --primary-nic {to} && ${RESTART}`,
+  },
   uplinks: { what: "Routes to other hosts cannot be kept in place", advice: RETRIES },
   "route resync": { what: "Host routes cannot be repaired", advice: RETRIES },
   mtu: { what: "Containers have an outdated MTU", advice: "restart those containers" },
@@ -138,19 +149,42 @@ export const HOST_PROBLEMS = {
   "peer-routes/bad-next-hop": {
     severity: "problem",
     what: "cocoon-net sets no route to {blocks}",
-    why: "the address of {node}, {address}, lies in the cluster's ranges or is also this node's",
+    why: "the address of {node}, {address}, lies in the cluster's ranges",
+    advice: "keep the nodes' network out of the cluster's ranges",
+  },
+  "peer-routes/same-address": {
+    severity: "problem",
+    what: "cocoon-net sets no route to {blocks}",
+    why: "the address of {node}, {address}, is also this node's",
     advice:
-      "give each node its own address, and keep the nodes' network out of the cluster's ranges",
+      "give each node its own address; if the nodes meet on another interface, name it on each node",
+    run: `cocoon-net adopt --platform local --primary-nic <interface> && ${RESTART}`,
+  },
+  "peer-routes/unreachable": {
+    severity: "problem",
+    what: "cocoon-net sets no route to {blocks}",
+    why: "this node has no route to {node} ({address})",
+    advice:
+      "add a route to that node; if the nodes meet on another interface, set --primary-nic there",
   },
   "peer-routes/foreign-route": {
-    what: "cocoon-net sets no route to {blocks}",
-    why: "another program or an operator has a route there, which does not lead through {address}",
+    severity: "problem",
+    what: "Packets for {blocks} may not arrive",
+    why: "another program or an operator has a route there, and no probe along it reached {node}",
     advice: "delete that route to let the broker route the block; to see it",
     run: "ip route show {block}",
   },
-  "peer-routes/other-link": {
-    what: "cocoon-net sets no route to {blocks}",
-    why: "{node} ({address}) is not on the same link as this node",
-    advice: "the network needs the route {block} via {address}",
+  "peer-routes/router": {
+    severity: "problem",
+    what: "VMs and pods cannot reach those on {nodes}",
+    why: "the nodes answer each other, but the router between them does not deliver their blocks",
+    advice:
+      "add these routes to the network: {routes}; if the nodes share another link, set --primary-nic on each (docs/routed-networks.md)",
+  },
+  "peer-routes/virtual-address": {
+    severity: "problem",
+    what: "Other nodes route through {address}, which can move to another machine",
+    why: "this Node's InternalIP is a virtual address",
+    advice: "set the kubelet's --node-ip to the node's own address",
   },
 } as const satisfies Rows;

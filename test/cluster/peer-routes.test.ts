@@ -4,7 +4,6 @@ import { expect, test } from "vitest";
 import { ip } from "#core/address/address.ts";
 import { formatPrefix, parsePrefix } from "#core/address/prefix.ts";
 import { guestRanges, planPeerRoutes, routeText } from "#core/cluster/peer-routes.ts";
-import { unroutedReports } from "#broker/peers/unrouted-reports.ts";
 
 const cidr = (text: string) => parsePrefix(text)!;
 const peer = (node: string, address: string | undefined, ...blocks: string[]) => ({
@@ -20,7 +19,7 @@ const addresses = [
 const ranges = [cidr("10.0.0.0/20")];
 
 function plan(peers: ReturnType<typeof peer>[], host = {}, list = {}) {
-  const { set, remove, unrouted } = planPeerRoutes(
+  const { set, remove, unrouted, indirect } = planPeerRoutes(
     { ranges, peers, ...list },
     [cidr("10.0.1.0/24"), cidr("10.0.2.9/32")],
     { addresses, ours: [], foreign: [], ...host },
@@ -29,6 +28,7 @@ function plan(peers: ReturnType<typeof peer>[], host = {}, list = {}) {
     ...set.map((one) => `set ${routeText(one)}`),
     ...remove.map((one) => `remove ${routeText(one)}`),
     ...unrouted.map(({ reason }) => reason),
+    ...indirect.map(({ probe, isDiverted }) => `probe ${probe}${isDiverted ? " diverted" : ""}`),
   ];
 }
 
@@ -40,8 +40,8 @@ test.each([
   ["host-network", peer("b", "192.0.2.12", "10.0.9.0/24")],
   ["no-address", peer("b", undefined, "10.0.2.0/24")],
   ["bad-next-hop", peer("b", "10.0.9.2", "10.0.2.0/24")],
-  ["bad-next-hop", peer("b", "192.0.2.11", "10.0.2.0/24")],
-  ["other-link", peer("b", "198.51.100.2", "10.0.2.0/24")],
+  ["same-address", peer("b", "192.0.2.11", "10.0.2.0/24")],
+  ["unreachable", peer("b", "198.51.100.2", "10.0.2.0/24")],
 ])("a block is not routed: %s", (reason, other) => {
   expect(plan([other])).toEqual([reason]);
 });
@@ -68,10 +68,10 @@ test("routes follow a new next hop, and go with their block or with a dispute", 
   ]);
 });
 
-test("another owner's route stays, and is reported only if it leads elsewhere", () => {
+test("another owner's route stays, and is probed only if it leads elsewhere", () => {
   const foreign = [route("10.0.2.0/24", "192.0.2.12"), route("10.0.3.0/24", "192.0.2.1")];
   const peers = [peer("b", "192.0.2.12", "10.0.2.0/24", "10.0.3.0/24")];
-  expect(plan(peers, { foreign })).toEqual(["foreign-route"]);
+  expect(plan(peers, { foreign })).toEqual(["probe 10.0.3.1 diverted"]);
 });
 
 test("a next hop may lie in a reserved part of the ranges", () => {
@@ -89,9 +89,22 @@ test("traffic to reserved parts and to the host's networks is still masqueraded"
   );
 });
 
-test("a node on another link is reported with the route that the network needs", () => {
-  const far = { node: "b", address: ip("198.51.100.2"), block: cidr("10.0.2.0/24") };
-  expect(unroutedReports([{ ...far, reason: "other-link" }])).toMatchObject([
-    { next: expect.stringContaining("10.0.2.0/24 via 198.51.100.2") },
+const far = [peer("b", "198.51.100.2", "10.0.2.0/24")];
+const behind = (via: string | undefined, link = 2) =>
+  new Map([[ip("198.51.100.2"), { link, nic: "eth0", via: via && ip(via) }]]);
+
+test("a block is routed the way its node is reached, and probed", () => {
+  const [set, probe] = ["set 10.0.2.0/24 via 192.0.2.1", "probe 10.0.2.1"];
+  const standing = { ...route("10.0.2.0/24", "192.0.2.1"), link: 2 };
+  expect(plan(far, { paths: behind("192.0.2.1") })).toEqual([set, probe]);
+  expect(plan(far, { paths: behind("192.0.2.1"), ours: [standing] })).toEqual([probe]);
+  expect(plan(far, { paths: behind("192.0.2.1", 3), ours: [standing] })).toEqual([set, probe]);
+  expect(plan(far, { paths: behind("192.0.2.1"), foreign: [standing] })).toEqual([probe]);
+  expect(plan(far, { paths: behind(undefined) })).toEqual([probe]);
+});
+
+test("a probe avoids a gateway that this node has too", () => {
+  expect(plan(far, { paths: behind(undefined), gateways: [ip("10.0.2.1")] })).toEqual([
+    "probe 10.0.2.2",
   ]);
 });

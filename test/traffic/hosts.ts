@@ -26,7 +26,7 @@ export type Host = {
   readonly mtu?: number;
   readonly bridgeNetfilter?: true;
   readonly lacks?: "nftables" | "bridge family";
-  /** The default route leads through vpn0, and FORWARD's policy is DROP. */
+  /** The default route leads through a second interface, vpn0, and FORWARD's policy is DROP. */
   readonly vpn?: true;
   /** The host refuses connections to the node, except on the open port. The pattern matches the cause. */
   readonly closesNode?: RegExp;
@@ -215,6 +215,12 @@ export const HOSTS: readonly Host[] = [
     name: "a VPN",
     vpn: true,
     routes: "ip route replace default via 100.64.0.1",
+    rules: restore("filter", [":FORWARD DROP [0:0]"]),
+  },
+  {
+    name: "two NICs and a strict rp_filter",
+    vpn: true,
+    routes: "ip route replace default via 100.64.0.1; sysctl -qw net.ipv4.conf.all.rp_filter=1",
     rules: restore("filter", [":FORWARD DROP [0:0]"]),
   },
   { name: "MTU 1460", mtu: 1460 },

@@ -54,6 +54,8 @@ const address = { address: 1, local: 2, broadcast: 4, flags: 8, protocol: 11 } a
 const NO_DUPLICATE_DETECTION = 0x02;
 /** IFA_F_PERMANENT: given by somebody, not learned from an advertisement. */
 const PERMANENT = 0x80;
+/** IFA_F_DEPRECATED: never chosen as a source. */
+const DEPRECATED = 0x20;
 
 export interface LinkEntry {
   readonly index: number;
@@ -78,6 +80,7 @@ export interface AddressEntry {
   readonly ours: boolean;
   /** From a router's advertisement: it ends unless it is renewed. */
   readonly learned: boolean;
+  readonly deprecated?: true;
 }
 export interface LinkSetting {
   readonly up?: boolean;
@@ -148,6 +151,7 @@ export function readAddress(message: Message): AddressEntry | undefined {
     global: body.readUInt8(3) === 0,
     ours: attributes.get(address.protocol)?.readUInt8(0) === ROUTE_PROTOCOL,
     learned: (body.readUInt8(2) & PERMANENT) === 0,
+    ...((body.readUInt8(2) & DEPRECATED) === 0 ? {} : { deprecated: true }),
   };
 }
 

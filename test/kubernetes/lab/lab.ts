@@ -16,7 +16,8 @@ const ROOT = resolve(import.meta.dirname, "../../..");
 const PROGRAMS = "kubectl kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy";
 const LOG_LINES = 15;
 
-export const ADDRESSES = { one: "192.0.2.11", two: "192.0.2.12" } as const;
+/** Node three is in another network, behind the router. */
+export const ADDRESSES = { one: "192.0.2.11", two: "192.0.2.12", three: "198.51.100.13" } as const;
 export type NodeName = keyof typeof ADDRESSES;
 
 export interface Lab extends AsyncDisposable {
@@ -26,6 +27,7 @@ export interface Lab extends AsyncDisposable {
   node(name: NodeName): Machine;
   /** Starts the node, after cutting its power if it runs. */
   powerOn(name: NodeName, mode: ProxyMode): Promise<void>;
+  powerOff(name: NodeName): Promise<void>;
   kubectl(command: string, manifest?: object): Promise<string>;
   /** For a failed test: the cluster's state and the end of each log. */
   describe(): Promise<string>;
@@ -75,6 +77,10 @@ export async function openLab(runtime?: string): Promise<Lab> {
       if (isNew && runtime !== undefined) await machine.sh(`cp -r ${runtime}/plugins /opt/cni/bin`);
       await startKubelet(machine, ADDRESSES[name]);
       await startProxy(machine, mode);
+    },
+    async powerOff(name) {
+      await nodes.get(name)?.[Symbol.asyncDispose]();
+      nodes.delete(name);
     },
     kubectl: (command, manifest) => control.sh(`kubectl ${command}`, JSON.stringify(manifest)),
     async describe() {

@@ -43,9 +43,14 @@ export async function plugIn(machine: Machine, control: Machine, address: string
   const mac = `02:00:00:00:00:${address.split(".").at(-1)}`;
   const link = `link add ${port} netns ${control.pid} type veth peer eth0 address ${mac} netns ${machine.pid}`;
   await run(["ip", ...link.split(" ")]);
-  await control.sh(`ip link set ${port} master lan up`);
+  const router = address.replace(/\d+$/, "1");
+  await control.sh(
+    router === ROUTER
+      ? `ip link set ${port} master lan up`
+      : `ip address add ${router}/24 dev ${port}; ip link set ${port} up`,
+  );
   await machine.sh(
-    `ip link set eth0 up; ip address add ${address}/24 dev eth0; ip route add default via ${ROUTER}`,
+    `ip link set eth0 up; ip address add ${address}/24 dev eth0; ip route add default via ${router}`,
   );
 }
 
