@@ -56,6 +56,7 @@ test("udhcpc and dhcpcd get routes with a default route, options and boot settin
     expect(routes).toContain(route);
   expect((await node.status()).warnings).toEqual([
     expect.stringContaining("VMs get no route to 10.40.0.0/16"),
+    expect.stringContaining("packets for the router 10.94.0.200 reach no VM"),
   ]);
 });
 

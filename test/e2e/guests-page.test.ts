@@ -25,15 +25,15 @@ test("reserve an address, name its VM, and release it", async () => {
       env: nodeEnvironment(node),
     });
   };
-  expect(await follow("Reserve an address")).toMatch(/^10\.88\.100\.2\n10\.88\.100\.50\n/);
+  expect(await follow("Reserve an address")).toMatch(/^10\.77\.100\.2\n10\.77\.100\.50\n/);
   const ip = await node.vms.boot("52:54:00:12:34:56" as Mac);
-  expect(await follow("Name a VM")).toMatch(/^10\.88\.100\.50 .*web-1/m);
+  expect(await follow("Name a VM")).toMatch(/^10\.77\.100\.50 .*web-1/m);
   await follow("Cocoon");
   expect(await node.lease(ip)).toMatchObject({ state: "cooling" });
   expect((await node.broker.ask("GET", "/v1/reservations")).body).toMatchObject({
     reservations: [{ ip, state: "waiting" }],
   });
   expect(await follow("Static, floating and routed addresses")).toMatch(
-    /^lb-2 .* 10\.88\.100\.200 +192\.168\.50\.0\/24$/m,
+    /^lb-2 .* 10\.77\.100\.200 +192\.168\.50\.0\/24$/m,
   );
 });
