@@ -24,7 +24,7 @@ test("the hook is installed from a package and from a clone, and uninstall remov
   expect(await sh(`test -x ${HOOK} && cat ${HOOK}`)).toBe(hook);
 
   await rm(host.path(HOOK));
-  await sh("cocoon-net uninstall --yes");
+  await sh("cocoon-net uninstall");
   await expect(sh(command)).rejects.toThrow("No such file");
   await sh(`umount /usr/lib/cocoon-net; ${COCOON_NET} install; ${command}`);
   expect(await sh(`test -x ${HOOK} && cat ${HOOK}`)).toBe(hook);
