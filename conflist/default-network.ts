@@ -3,6 +3,8 @@
 import { readdir } from "node:fs/promises";
 import { extname, join, resolve } from "node:path";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
+import { problemOf } from "#core/problems/table.ts";
+import type { Report } from "#core/problems/row.ts";
 import { readBounded } from "#state/read-bounded.ts";
 import { BOOT_GATE } from "./boot-gate.ts";
 import { type Conflist, containerNetwork, guestNetwork } from "./conflist.ts";
@@ -82,11 +84,13 @@ export async function threatenedDefault(
 }
 
 /** Why the VMs' conflist is missing beside a {@link threatenedDefault}, and what to do. */
-export const withheldInWords = ({ network, fileName }: NetworkFile) => ({
-  what: `${guestNetwork.fileName} is not written, so Cocoon cannot start VMs on ${guestNetwork.network}`,
-  why: `it would replace ${network} (${fileName}) as the container runtime's default network, and it gives containers no address`,
-  next: `to keep ${network} as the default, rename ${fileName} so that it sorts before 29-; to replace it, run ${AGREEING_COMMAND}`,
-});
+export const withheldInWords = ({ network, fileName }: NetworkFile): Report =>
+  problemOf("guest conflist/withheld", {
+    guestFile: guestNetwork.fileName,
+    guestNetwork: guestNetwork.network,
+    network: network ?? "",
+    file: fileName,
+  });
 
 /** Whether a runtime would take the VMs' network for its containers, if it were written beside these files. */
 export const wouldGuestsBeDefault = (files: readonly NetworkFile[]): boolean =>
@@ -102,7 +106,6 @@ export function keptDefault(
 }
 
 /** Notes the operator's consent in pool.json, where a running broker finds it. */
-export const AGREEING_COMMAND = "cocoon-net conflist --make-default";
 
 /** What the operator is told of {@link keptDefault}. */
 export function keptInWords({ network, fileName }: NetworkFile): string {

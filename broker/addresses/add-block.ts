@@ -88,7 +88,7 @@ function refuseImpossible(
   hasStore: boolean,
   isPod: boolean,
 ): void {
-  const hint = howToEnlarge(file, hasStore, isPod);
+  const hint = howToEnlarge(file, hasStore, isPod).next;
   if (isPodCidrPool(file, hasStore, isPod))
     throw new BrokerError(
       "unsupported",

@@ -12,6 +12,8 @@ import {
 import { BrokerError } from "#core/errors.ts";
 import { capabilitiesOf, isCloud } from "#core/platforms.ts";
 import { isClosed, isSamePrefix } from "#core/holdings/holdings.ts";
+import { remedyOf } from "#core/problems/table.ts";
+import type { Remedy } from "#core/problems/row.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
@@ -24,26 +26,22 @@ export const isPodCidrPool = (file: PoolFile, hasStore: boolean, isPod: boolean)
   isPod && !hasStore && !isCloud(file.platform);
 
 /** The command that enlarges this node's pool. `isPod`: the broker runs with --kubernetes. */
-export function howToEnlarge(file: PoolFile, hasStore: boolean, isPod = false): string {
-  if (isPodCidrPool(file, hasStore, isPod))
-    return "add a node, or give new Nodes a larger podCIDR (kube-controller-manager --node-cidr-mask-size)";
+export function howToEnlarge(file: PoolFile, hasStore: boolean, isPod = false): Remedy {
+  if (isPodCidrPool(file, hasStore, isPod)) return remedyOf("enlarge/pod-cidr");
   const { growth, maxAddresses } = capabilitiesOf(file.platform);
   const { machine, movable } = machineOf(file);
   const isAdopted = isCloud(file.platform) && machine === undefined;
-  // The broker sets up new interfaces only when it starts.
-  const restart = growth === "interfaces" ? " && systemctl restart cocoon-net" : "";
   const subnet = parsePrefix(file.subnet);
   const most = Math.min(maxAddresses, subnet === undefined ? 0 : guestAddresses(subnet));
-  if (growth === "interfaces" && isAdopted)
-    return `assign more addresses to the node's interfaces in the cloud, list them in pool.json, then run: systemctl restart cocoon-net`;
-  if (movable === true) return "cocoon-net init --pool-size <number>, or add a node";
-  if (!isAdopted && (file.ips?.length ?? most) + file.away.length < most)
-    return `cocoon-net ${machine === undefined ? "adopt" : "init"} --pool-size ${most}${restart}`;
-  if (growth === "interfaces")
-    return "add a node: this one has all the addresses that its interfaces and subnet allow";
-  if (isAdopted)
-    return "attach an unused range to the machine in the cloud, then run: cocoon-net pool add <cidr> --attached";
-  return hasStore ? "cocoon-net pool add" : "cocoon-net pool add <unused cidr>";
+  if (growth === "interfaces" && isAdopted) return remedyOf("enlarge/by-hand");
+  if (movable === true) return remedyOf("enlarge/movable");
+  if (!isAdopted && (file.ips?.length ?? most) + file.away.length < most) {
+    const key = growth === "interfaces" ? "enlarge/interfaces" : "enlarge/size";
+    return remedyOf(key, { setUp: machine === undefined ? "adopt" : "init", size: most });
+  }
+  if (growth === "interfaces") return remedyOf("enlarge/node");
+  if (isAdopted) return remedyOf("enlarge/attached");
+  return remedyOf(hasStore ? "enlarge/cluster" : "enlarge/block");
 }
 
 export function parseBlock(text: string): Prefix {

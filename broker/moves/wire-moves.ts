@@ -11,6 +11,7 @@ import { capabilitiesOf, isCloud } from "#core/platforms.ts";
 import type { Clock, Elsewhere, LinkWitness } from "#core/ports.ts";
 import { isOfPool } from "#core/space/pool.ts";
 import { HOUR } from "#core/time.ts";
+import { problemOf } from "#core/problems/table.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import { readDepartures } from "#cluster/moves/departures.ts";
 import { readPeer } from "#cluster/peers.ts";
@@ -104,7 +105,7 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
   const inCloud = isCloud(recorded.platform);
   const fetch = addressFetcher({ node, isCloud: inCloud, joined, now, openHands: openCloudHands });
   const comingFor = (mac: Mac): Ip | undefined => joined() && moves.comingFor(mac);
-  const failures = new Map<Ip, ProblemReport & { readonly at: number; readonly vm: string }>();
+  const failures = new Map<Ip, { report: ProblemReport; at: number; vm: string }>();
   const stranded = watchStrandedVms({
     node,
     follows: config.follow,
@@ -116,7 +117,7 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
   health.warn(NOT_FETCHED, () => {
     const failed = [...failures].filter(([ip, { at }]) => !isOwn(ip) && now() - at <= HOUR);
     return [
-      ...failed.map(([, { what, why, next }]) => ({ what, why, next })),
+      ...failed.map(([, { report }]) => report),
       ...stranded.reports().filter((report) => !failed.some(([ip]) => ip === report.ip)),
     ];
   });
@@ -130,10 +131,9 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
     isNewcomer: (mac) => ports.isNewcomer(mac),
     reservedFor: (name) => names.addressOf(name),
     failed(vm, ip, { message: why }) {
-      const what = `VM ${vm} did not get its address ${ip} from another node`;
-      const next = `when that is resolved, restart the VM, or first run cocoon-net move ${ip} --to ${node}`;
-      telemetry.log.warn(`${what}: ${why}`);
-      failures.set(ip, { what, why, next, vm, at: now() });
+      const report = problemOf("follow/failed", { vm, ip, node, why });
+      telemetry.log.warn(`${report.what}: ${why}`);
+      failures.set(ip, { report, vm, at: now() });
       const [oldest] = failures.keys();
       if (failures.size > MAX_REPORTS && oldest !== undefined) failures.delete(oldest);
     },
@@ -232,22 +232,14 @@ function ownMoves(
       health.warn(MISSING, () => {
         const [ip, ...more] =
           peers === undefined ? [] : missing.filter((one) => !isOfPool(pool, one));
-        return (
-          ip && {
-            what: `${ip}${more.length > 0 ? ` and ${more.length} more` : ""} had moved, and the store did not know where to`,
-            why: "the store lost keys, or this node's disk is an old copy",
-            next: `if cocoon-net why --cluster ${ip} finds no holder once all nodes are Ready: cocoon-net move ${ip} --to ${node}`,
-          }
-        );
+        const ips = `${ip}${more.length > 0 ? ` and ${more.length} more` : ""}`;
+        return ip && problemOf(MISSING, { ips, ip, node });
       });
     },
     late(ips) {
-      if (ips.length === 0) return health.clear(LATE);
-      const next = `cocoon-net move ${ips[0]} --to ${node}`;
-      health.warn(
-        LATE,
-        `moving to this node for more than ten minutes: ${ips.join(" ")}; next: ${next}`,
-      );
+      const [ip] = ips;
+      if (ip === undefined) health.clear(LATE);
+      else health.warn(LATE, problemOf(LATE, { ips, ip, node }));
     },
   });
 }

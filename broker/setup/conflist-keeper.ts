@@ -4,7 +4,6 @@ import { hasCocoon, openBootGate, removeBootGate } from "#conflist/boot-gate.ts"
 import { type Conflist, containerNetwork } from "#conflist/conflist.ts";
 import { buildContainerNetwork } from "#conflist/container-network.ts";
 import {
-  AGREEING_COMMAND,
   defaultNetwork,
   keptDefault,
   keptInWords,
@@ -130,7 +129,7 @@ export function createConflists(options: ConflistsOptions): Keeper {
     const pool = await readPoolFile(config.poolFile);
     const kept = keptDefault(await listNetworks(folder), pool?.makeDefault);
     if (kept === undefined) health.clear(ABOUT);
-    else health.warn(ABOUT, `${keptInWords(kept)}; agree with ${AGREEING_COMMAND}`);
+    else health.warn(ABOUT, problemOf(ABOUT, { why: keptInWords(kept) }));
     return kept === undefined;
   }
 

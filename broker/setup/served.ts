@@ -1,6 +1,7 @@
 // What the broker goes by: its settings and pool.json, taken up anew while it serves as far as that can be done.
 
 import { asError } from "#core/errors.ts";
+import { problemOf } from "#core/problems/table.ts";
 import type { Config } from "#config/load.ts";
 import {
   LIVE_SETTINGS,
@@ -54,16 +55,14 @@ export function createServed(
   /** `wanted`: the settings as they were read last. */
   function reportUnapplied(wanted: Config): void {
     const reports = [
-      ...idleSettings(wanted, recorded).map(({ key, why, next }) => ({
-        what: `The setting ${key} has no effect`,
+      ...idleSettings(wanted, recorded).map(({ severity, what, why, next, commands }) => ({
+        severity,
+        what,
         why,
         next,
+        commands,
       })),
-      ...settingChanges(config, wanted).map((why) => ({
-        what: "A changed setting is not in force",
-        why,
-        next: "restart the broker: systemctl restart cocoon-net",
-      })),
+      ...settingChanges(config, wanted).map((why) => problemOf("settings/changed", { why })),
     ];
     health.warn("settings", () => reports);
     for (const { what, why, next } of reports) log.warn(`${what}: ${why}; ${next}`);

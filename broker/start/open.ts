@@ -16,6 +16,7 @@ import type { PoolFile } from "#state/pool-file.ts";
 import { readBounded } from "#state/read-bounded.ts";
 import { replaceFile } from "#state/replace-file.ts";
 import { asError } from "#core/errors.ts";
+import { problemOf } from "#core/problems/table.ts";
 import type { Config } from "#config/load.ts";
 import { openLedger } from "#broker/stores/ledger-folder.ts";
 import { type Netlink, openNetlink } from "#broker/linux/netlink/netlink.ts";
@@ -139,11 +140,15 @@ export async function open(
 /** A full disk must not stop the broker from starting. */
 export const storeGuards = (config: Config & GuardSettings, health: Health): Promise<void> =>
   storeGuestChecks(config.guardsPath, config).catch((error: Error) =>
-    health.warn("guard settings", {
-      what: `${config.guardsPath} could not be written`,
-      why: error.message,
-      next: `repair the disk, then restart the broker with --guest-isolation=${config.guestIsolation} --guest-mac-check=${config.guestMacCheck}`,
-    }),
+    health.warn(
+      "guard settings",
+      problemOf("guard settings", {
+        path: config.guardsPath,
+        why: error.message,
+        isolation: String(config.guestIsolation),
+        macCheck: String(config.guestMacCheck),
+      }),
+    ),
   );
 
 type VmAdapters =
@@ -190,11 +195,7 @@ async function openAdapters(
   const { ledgerPath: path, durability, bridge, leaseFile } = config;
   opened.use(
     await takeNamespaceLock(config, (why) =>
-      health.warn("host lock", {
-        what: "A second broker on this host would not be refused",
-        why,
-        next: "find the socket's process with ss -xlp | grep @cocoon-net, stop it, and restart the broker",
-      }),
+      health.warn("host lock", problemOf("host lock", { why, socket: "@cocoon-net/broker*" })),
     ),
   );
   const store = opened.use(

@@ -86,7 +86,7 @@ export async function reportOf(
     warnings: [...warnings, ...changed],
     problems: await problems(),
     forecast: node.history.forecast(),
-    enlarge: howToEnlarge(node.served.recorded, config.store !== undefined, config.kubernetes),
+    enlarge: howToEnlarge(node.served.recorded, config.store !== undefined, config.kubernetes).next,
     rogueServers: [...node.dhcp.rogues.servers()],
     ...(cluster === undefined ? {} : { cluster }),
     ledger: {

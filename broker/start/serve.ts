@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import { decideReleaseMac } from "#core/decide/vm-leases.ts";
 import { type BrokerError, toBrokerError } from "#core/errors.ts";
 import type { Lease } from "#core/ledger/lease.ts";
+import { problemOf } from "#core/problems/table.ts";
 import type { Problem } from "#api/problems.ts";
 import { createApiHandlers } from "#broker/api-handlers.ts";
 import { type MetricsListener, startMetricsListener } from "#broker/api/metrics-listener.ts";
@@ -118,9 +119,9 @@ async function listenForCocoon(node: ReadyNode): Promise<AsyncDisposable | undef
   } catch (thrown) {
     if (config.controlSocket !== undefined) throw thrown;
     const { message: why, hint } = toBrokerError(thrown);
-    const what = "vk-cocoon cannot release leases";
-    health.warn("control-socket", { what, why, next: `${hint}; then restart cocoon-net` });
-    log.warn(`${what}: ${why}`);
+    const report = problemOf("control-socket", { why, hint });
+    health.warn("control-socket", report);
+    log.warn(`${report.what}: ${why}`);
     return undefined;
   }
 }
@@ -187,7 +188,8 @@ async function pageOf(
     stateOf: (lease: Lease) => node.services.bridge.stateOf(lease),
     problems,
     enlarge: () =>
-      howToEnlarge(node.served.recorded, node.config.store !== undefined, node.config.kubernetes),
+      howToEnlarge(node.served.recorded, node.config.store !== undefined, node.config.kubernetes)
+        .next,
     onCommit,
   };
   return createPageTask(listener, { ...source, trouble, log: telemetry.log });

@@ -21,6 +21,7 @@ import { type Network, setUpNetwork } from "./network.ts";
 import type { Host } from "./open.ts";
 import { type Repair, wireRepair } from "./repair.ts";
 import { followVmRecords, siteOf } from "./vm-records.ts";
+import { problemOf } from "#core/problems/table.ts";
 
 /** Changes that concern the secondary NICs' routing. */
 const UPLINKS = ["link", "route", "rule"] as const;
@@ -150,9 +151,9 @@ const followCocoon = ({ config, services, health, telemetry }: Host): Task =>
   createCocoonController({
     ...services,
     trouble({ message: why }) {
-      const what = `VM names cannot be read from ${config.cocoonSocket}`;
-      health.warn("cocoon-daemon", { what, why, next: "restart cocoon daemon" });
-      telemetry.log.warn(`${what}: ${why}`);
+      const report = problemOf("cocoon-daemon", { why, socket: config.cocoonSocket ?? "" });
+      health.warn("cocoon-daemon", report);
+      telemetry.log.warn(`${report.what}: ${why}`);
     },
     recovered: () => health.clear("cocoon-daemon"),
   });

@@ -2,7 +2,7 @@
 
 import type { ClusterStatus, PoolStatus } from "#api/contract.ts";
 import type { Forecast, Problem } from "#api/problems.ts";
-import { rewriteCommands } from "#core/problems/row.ts";
+import { type Remedy, rewriteCommands } from "#core/problems/row.ts";
 import { type Label, PROBLEMS, codeOf, explain, problemOf } from "#core/problems/table.ts";
 import { DAY, type Millis } from "#core/time.ts";
 import { withHostHints } from "#service/host-hints.ts";
@@ -19,7 +19,7 @@ export interface ProblemSources {
   readonly pool: PoolStatus;
   readonly forecast: Forecast;
   /** The command that enlarges the pool. */
-  readonly enlarge: string;
+  readonly enlarge: Remedy;
   /** The node takes more addresses by itself. */
   readonly isGrowing: boolean;
   readonly cluster: ClusterStatus | undefined;
@@ -87,20 +87,9 @@ function poolProblems({
     .filter((state) => (pool[state] ?? 0) > 0)
     .map((state) => `${pool[state]} ${state}`);
   const use = [`${left} of ${pool.size} addresses are left`, ...states].join(", ");
-  if (left === 0)
-    return [
-      { code: "pool-full", severity: "problem", what: "The pool is full", why: use, next: enlarge },
-    ];
+  if (left === 0) return [{ code: "pool-full", ...explain("pool-full", use), ...enlarge }];
   const isSoon = (forecast.fullAt ?? Infinity) - now < DAY && left < pool.size / 2;
   if (!isSoon && left >= pool.size / 10) return [];
   const why = forecast.fullAt === undefined ? use : `${use}; ${forecast.text}`;
-  return [
-    {
-      code: "pool-filling",
-      severity: "warning",
-      what: "The pool is filling up",
-      why,
-      next: enlarge,
-    },
-  ];
+  return [{ code: "pool-filling", ...explain("pool-filling", why), ...enlarge }];
 }

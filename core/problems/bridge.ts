@@ -15,7 +15,11 @@ export const BRIDGE_PROBLEMS = {
     advice: "check the holders of those addresses; to clear this warning",
     run: RESTART,
   },
-  "leases.json": { what: "The lease file has invalid entries", run: "cocoon-net fsck --repair" },
+  "leases.json": {
+    what: "The lease file has invalid entries",
+    advice: "the broker writes the file anew from its ledger; to clear this warning",
+    run: RESTART,
+  },
   "go-leases": {
     what: "The Go version's lease file cannot be imported",
     advice: "correct or remove that file, and restart the broker",

@@ -31,8 +31,7 @@ export const CLUSTER_PROBLEMS = {
     run: "cocoon-net reserve --remove {ip}",
   },
   "moved-addresses": { what: "Moved addresses cannot be verified", advice: RETRIES },
-  moves: { what: "An address move is stuck", advice: "finish the move" },
-  "moves/late": {
+  moves: {
     what: "An address move is stuck",
     why: "moving to this node for more than ten minutes: {ips}",
     run: MOVE,
@@ -40,7 +39,7 @@ export const CLUSTER_PROBLEMS = {
   "missing-addresses": {
     what: "{ips} had moved, and the store did not know where to",
     why: "the store lost keys, or this node's disk is an old copy",
-    advice: "if no node has a lease of {ip} once all nodes are Ready",
+    advice: "if why --cluster finds no holder of {ip} once all nodes are Ready",
     run: MOVE,
   },
   "unrouted-addresses": {

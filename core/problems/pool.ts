@@ -41,7 +41,11 @@ export const POOL_PROBLEMS = {
     advice: "put a valid file back before the broker restarts",
   },
   "addresses of pool.json": { what: "Changes of pool.json cannot be applied", advice: RETRIES },
-  addresses: { what: "Leased addresses are missing from pool.json", run: "cocoon-net fsck" },
+  addresses: {
+    what: "Leased addresses are missing from pool.json",
+    advice: "put them back into pool.json, or restart their holders; to see the holders",
+    run: "cocoon-net leases",
+  },
   growth: { what: "The pool cannot grow", advice: RETRIES },
   "block-removal": { what: "A drained block cannot be removed", advice: RETRIES },
   "draining-block": { what: "A block is being drained", run: "cocoon-net leases" },

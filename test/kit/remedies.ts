@@ -34,6 +34,8 @@ export interface Following {
   readonly shows?: string | RegExp;
   /** For a command that prints until it is stopped: makes the cause happen again. */
   readonly provoke?: () => Promise<unknown>;
+  /** The command asks on a terminal, and the operator agrees. */
+  readonly confirms?: true;
   /** Firewall rules that the command may remove, and addresses whose lease it may end. */
   readonly mayRemove?: RegExp;
   /** Runs one command in the place of the node's shell, and returns its output. */
@@ -93,7 +95,8 @@ function finderOf(node: RemedyNode, key: ProblemKey, following: Following) {
   const { what = "", why = "", advice, run = "" }: Row = PROBLEMS[key];
   const lead = advice === undefined ? "" : `${patternOf(advice)}: `;
   const remedy = new RegExp(`^(?:on the node: )?${lead}(${patternOf(run)})$`);
-  const texts = [what, why].map((text) => new RegExp(patternOf(text)));
+  // Doctor may choose another symptom for the same cause.
+  const texts = [why || what].map((text) => new RegExp(patternOf(text)));
   return async (): Promise<string | undefined> => {
     for (const entry of await listOf(node, following)) {
       const values = Object.values(entry);
@@ -107,7 +110,8 @@ function finderOf(node: RemedyNode, key: ProblemKey, following: Following) {
   };
 }
 
-async function runPrinted(node: RemedyNode, command: string, { shows, provoke }: Following) {
+async function runPrinted(node: RemedyNode, command: string, following: Following) {
+  const { shows, provoke, confirms } = following;
   if (/^(systemctl|journalctl) /.test(command)) return asSystemd(node.broker, command);
   const env = { ...node.env, PATH: `${dirname(COCOON_NET)}:${process.env["PATH"]}` };
   if (provoke !== undefined) {
@@ -116,7 +120,10 @@ async function runPrinted(node: RemedyNode, command: string, { shows, provoke }:
     await waitFor(isShown, { what: `${command} to show the cause` });
     return running.stdout();
   }
-  const { code, stdout, stderr } = await node.namespace.attempt(["sh", "-c", command], { env });
+  const { code, stdout, stderr } = await node.namespace.attempt(
+    confirms ? ["script", "-qec", command, "/dev/null"] : ["sh", "-c", command],
+    { env, input: confirms ? "y\n" : "" },
+  );
   // A command that shows a fault may exit with the code of that fault, but not with that of a usage error.
   if (shows === undefined ? code !== 0 : /^error: |not found$/m.test(stderr))
     throw new Error(`${command} ended with ${code}:\n${stdout}${stderr}`);

@@ -77,7 +77,7 @@ test.each([
     pool,
     isGrowing,
     forecast: { trend: "", text: "", fullAt },
-    enlarge: "",
+    enlarge: { next: "", commands: [] },
     cluster: undefined,
     refused: [],
     history: undefined,
