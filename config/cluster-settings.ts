@@ -48,6 +48,11 @@ export const clusterSettings = {
       "Fetch the address of a VM that has just left another node (local, GKE; docs/cluster.md).",
     usedBy: ["daemon"],
   }),
+  bgp: setting("switch", "bgp", offByDefault, {
+    meaning:
+      "List this node's blocks in routing table 204 for a BGP daemon, and let addresses move across routers (local; docs/routed-networks.md).",
+    usedBy: ["daemon"],
+  }),
   clusterNames: setting("switch", "cluster-names", offByDefault, {
     meaning:
       "Keep the trusted VM names of all nodes in hosts/cluster of the state folder (docs/hypervisors.md).",

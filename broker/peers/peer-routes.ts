@@ -49,6 +49,8 @@ export interface PeerRouteOptions {
   readonly path: string;
   /** The blocks and single addresses that this node serves. */
   readonly own: () => readonly Prefix[];
+  /** Whether a routing daemon announces them. */
+  readonly isAnnounced: boolean;
   readonly health: Pick<Health, "warn" | "clear">;
   readonly log: (line: string) => void;
 }
@@ -149,7 +151,7 @@ export async function openPeerRoutes(
     const [refusal] = [
       ...(await port.apply(plan)),
       ...(await port.proxy(plan.hosted, plan.nics)),
-      ...(await port.announce(wanted === undefined ? [] : own)),
+      ...(await port.announce(wanted !== undefined && options.isAnnounced ? own : [])),
     ];
     const ownBlocks = own.flatMap((block) => {
       const gateway = host.gateways?.find((ip) => containsIp(block, ip));

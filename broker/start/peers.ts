@@ -37,6 +37,7 @@ export async function wirePeerRoutes(parts: Parts): Promise<PeerRoutes> {
           ...hostedAddresses(holdings).map(singlePrefix),
         ];
       },
+      isAnnounced: served.config.bgp,
       health,
       log: (line) => telemetry.log.info(line),
     },

@@ -12,7 +12,7 @@ import { expectAllPaths, startPod } from "#test/traffic/across-nodes.ts";
 beforeAll(enterFreshNamespace);
 
 async function pair(undo: AsyncDisposableStack) {
-  const { nodes, site } = undo.use(await localCluster("etcd", [[], []]));
+  const { nodes, site } = undo.use(await localCluster("etcd", [["--bgp"], []]));
   const [one, two] = [nodes[0]!, nodes[1]!];
   return { one, two, site, pods: [await startPod(undo, one), await startPod(undo, two)] };
 }
@@ -48,6 +48,12 @@ test.concurrent("behind a router: the missing routes are a problem until they wo
 
   await sh(one.namespace, `ip route add blackhole ${second}`);
   await followRemedy(one, "peer-routes/foreign-route", { from: "status", shows: "blackhole" });
+  const announced = await Promise.all(
+    [one, two].map(({ namespace }) =>
+      sh(namespace, "ip route show table all type blackhole proto 204"),
+    ),
+  );
+  expect(announced).toEqual([expect.stringContaining(`${first} table 204`), ""]);
   await one.broker.stop();
   await one.cocoonNet("teardown", "--yes");
   expect(await sh(one.namespace, "ip route show table all proto 204")).toBe("");
