@@ -67,7 +67,7 @@ export function createApiHandlers(options: ApiHandlersOptions): ApiHandlers {
       const usage =
         look && lease !== undefined ? ((await options.usageOf(lease)) ?? "") : undefined;
       const present = await options.routeStands(ip);
-      const mac = lease && isHandedOver(pool, lease) ? undefined : lease?.mac;
+      const mac = lease && isHandedOver(leasing.ledger, pool, lease) ? undefined : lease?.mac;
       return {
         ...addressView(leasing.ledger, pool, ip, clock.ahead(), options.portOf, options.stateOf),
         route: { present, expected: lease?.state === "leased" && lease.routed },

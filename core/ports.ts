@@ -107,12 +107,6 @@ export interface Inspection {
   inside(): Promise<readonly NamespaceSighting[]>;
 }
 
-/**
- * Why the node gives no address to anybody who does not have it yet, or not to this guest; undefined while it does. Whoever has one
- * keeps it. `isRepeat`: an ADD asks for the addresses that its interface holds.
- */
-export type Closed = (guest?: Mac, isRepeat?: boolean) => string | undefined;
-
 export interface Clock {
   now(): Millis;
   /** CLOCK_BOOTTIME in milliseconds: never steps back. */

@@ -7,6 +7,7 @@ import { machineOf } from "#cluster/machine-record.ts";
 import { openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import { fillingsOf } from "#state/interface-addresses.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
+import type { Admission } from "./admission.ts";
 import type { BlockNode } from "./block-node.ts";
 import { blockSupply } from "./block-supply.ts";
 import { type GivenPool, type Grower, createGrower } from "./grower.ts";
@@ -15,6 +16,7 @@ import type { Joined } from "#broker/cluster/joined.ts";
 import type { Supply } from "./supply.ts";
 
 interface GrowingNode extends Omit<BlockNode, "signal"> {
+  readonly admission: Pick<Admission, "onAll">;
   readonly warmAddresses: number;
   readonly onCommit: (action: () => void) => void;
 }
@@ -26,8 +28,7 @@ export function nodeGrower(node: GrowingNode): Grower | undefined {
   const { addresses, ledger, membership, health, telemetry } = node;
   const { pool } = addresses;
   const given = { pool, space: ledger.space };
-  const closed = () =>
-    ledger.withheld.length > 0 ? "a block overlaps another node's" : membership?.view().closed;
+  const closed = () => node.admission.onAll().why;
   const supply =
     capabilitiesOf(addresses.file.platform).growth === "interfaces"
       ? interfaces(node, given, closed)

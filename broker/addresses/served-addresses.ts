@@ -57,14 +57,10 @@ export class ServedAddresses {
     this.#plan = { file, dropped: [], leaving: [], ranges: whole.sets.flat() };
     this.#sets = whole.sets;
     const sets = (): Pool["sets"] => this.#sets;
-    const draining = () => furtherPrefixes(this.holdings, isBeingRemoved);
     this.pool = {
       ...whole,
       get sets() {
         return sets();
-      },
-      get draining() {
-        return draining();
       },
     };
   }

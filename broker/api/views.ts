@@ -85,7 +85,7 @@ export function* leaseViews(
   stateOf?: StateOf,
 ): Iterable<LeaseAnswer> {
   for (const lease of ledger.leases())
-    if (standingOffer(ledger, lease.ip) === undefined && !isHandedOver(pool, lease))
+    if (standingOffer(ledger, lease.ip) === undefined && !isHandedOver(ledger, pool, lease))
       yield leaseView(ledger, lease, ahead, portOf, stateOf);
   for (const { ip } of ledger.offers.all()) {
     const offer = standingOffer(ledger, ip);
@@ -146,7 +146,8 @@ export function addressView(
   stateOf?: StateOf,
 ): Pick<AddressAnswer, "ip" | "pool" | "excluded" | "lease" | "reservedFor"> {
   const lease = ledger.lease(ip);
-  if (lease !== undefined && isHandedOver(pool, lease)) return { ip, excluded: HANDED_OVER };
+  if (lease !== undefined && isHandedOver(ledger, pool, lease))
+    return { ip, excluded: HANDED_OVER };
   const offer = standingOffer(ledger, ip);
   const excluded = lease === undefined ? exclusion(pool, ip) : undefined;
   const shown =

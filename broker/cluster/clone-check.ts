@@ -12,7 +12,7 @@ import { readMember } from "#state/member-file.ts";
 import type { LinkChecks } from "./link-checks.ts";
 import { singlesIn } from "#broker/moves/moved-addresses.ts";
 import { type Holdings, type OwnKeys, readOwnKeys } from "./own-keys.ts";
-import type { SelfFence } from "./self-fence.ts";
+import { type SelfFence, oldSessionText } from "./self-fence.ts";
 
 /** How long a start waits for the store: after a restart of the broker, and after a boot, when the machine may be a clone. */
 const [AFTER_RESTART, AFTER_BOOT] = [SECOND, 3 * SECOND];
@@ -54,7 +54,7 @@ export async function checkMachine(options: CloneCheckOptions): Promise<MachineV
       : `its instance ID is ${actual}, not ${cloud?.instance}`;
   if (!isOriginal && proof !== undefined) {
     await keepCloneProof(options, proof);
-    await selfFence.conflict(cloneError(options, proof).message);
+    await selfFence.conflict({ code: "conflict", why: cloneError(options, proof).message });
     return { clone: proof };
   }
   if (own?.record?.instance === instance) await selfFence.drain(own.isDrained);
@@ -66,7 +66,7 @@ export async function checkMachine(options: CloneCheckOptions): Promise<MachineV
     return "original";
   }
   if (own?.session?.instance === instance && own.session.bootId !== bootId)
-    await selfFence.conflict(twinError({ node, memberFile }).message);
+    await selfFence.conflict({ code: "old-session", why: oldSessionText(node) });
   return "unknown";
 }
 
@@ -124,10 +124,6 @@ export const cloneError = ({ node, memberFile }: Named, proof: string): BrokerEr
   });
 
 export const twinError = ({ node, memberFile }: Named): BrokerError =>
-  new BrokerError(
-    "not-confirmed",
-    `node ${node} has a live session from another machine or an earlier boot`,
-    {
-      hint: `after a power loss, wait: that session ends within a minute. On a clone: ${joinAsNew(memberFile)}`,
-    },
-  );
+  new BrokerError("not-confirmed", oldSessionText(node), {
+    hint: `after a power loss, wait: that session ends within a minute. On a clone: ${joinAsNew(memberFile)}`,
+  });

@@ -3,6 +3,7 @@
 import { randomUUID } from "node:crypto";
 import { type ReclaimRules, fenceOf } from "#core/cluster/reclaim-rules.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
+import { verdictOn } from "#core/holdings/verdict.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import type { NodeRecord } from "#cluster/records.ts";
 import type { Member } from "#cluster/registration.ts";
@@ -19,7 +20,7 @@ export interface HeartbeatOptions {
   readonly about: () => Partial<NodeRecord>;
   /** How far the store was behind the node at worst since the last write. */
   readonly mirror: Pick<LeaseMirror, "longestLag" | "lagTold">;
-  readonly selfFence: Pick<SelfFence, "closed" | "promise" | "settled" | "drain">;
+  readonly selfFence: Pick<SelfFence, "facts" | "promise" | "settled" | "drain">;
   /** Never steps back. */
   readonly now: () => Millis;
 }
@@ -65,7 +66,7 @@ export function heartbeat(
     const urgent = {
       fence,
       drain: isDrained,
-      closed: selfFence.closed() ?? "",
+      closed: verdictOn(selfFence.facts()).why ?? "",
       ...withClones(record, clones),
     };
     const differs = (part: Partial<NodeRecord>): boolean =>

@@ -9,7 +9,6 @@ import { API_VERSION, type ClusterStatus } from "#api/contract.ts";
 import { asError, inWords } from "#core/errors.ts";
 import { countQuarantined } from "#core/ledger/handed-over.ts";
 import type { Lease } from "#core/ledger/lease.ts";
-import type { Closed } from "#core/ports.ts";
 import { SECOND } from "#core/time.ts";
 import { isOfPool, poolSize } from "#core/space/pool.ts";
 import { furtherPrefixes, hostedAddresses, isInService } from "#core/holdings/holdings.ts";
@@ -26,15 +25,16 @@ import { MEMBER_FILE, readPromises } from "#state/member-file.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
 import { runTasks } from "#broker/task.ts";
-import { checkMachine, twinError } from "./clone-check.ts";
+import { checkMachine } from "./clone-check.ts";
 import { LeaseMirror } from "./lease-mirror.ts";
 import { linkChecks } from "./link-checks.ts";
 import { type Membership, createMembership } from "./membership.ts";
 import { copyProblems } from "./problem-copy.ts";
-import { RESTORED, openSelfFence } from "./self-fence.ts";
+import { openSelfFence } from "./self-fence.ts";
 import { type SetupSource, copySetup } from "./setup-copy.ts";
 import { StoreLink } from "./store-link.ts";
 import { type Moving, type MovingNode, wireMoves } from "#broker/moves/wire-moves.ts";
+import type { Admission } from "#broker/addresses/admission.ts";
 
 export interface ClusterNode extends MovingNode {
   readonly config: MovingNode["config"] & Pick<Config, "stateDir" | "rejoin">;
@@ -43,10 +43,10 @@ export interface ClusterNode extends MovingNode {
   /** Ends these leases, their routes with them. */
   end(leases: readonly Lease[]): Promise<void>;
   readonly bootId: string;
+  readonly admission: Admission;
 }
 
 export interface ClusterPart extends Membership {
-  readonly closed: Closed;
   readonly moving: Moving;
   readonly storeLink: StoreLink;
   /** As `status` shows it. */
@@ -57,7 +57,7 @@ export interface ClusterPart extends Membership {
 
 /** `address`: where the store is. The start waits briefly for {@link checkMachine}; no request waits for the store. */
 export async function joinCluster(host: ClusterNode, address: string): Promise<ClusterPart> {
-  const { recorded, services, clock, bootId, health, telemetry } = host;
+  const { recorded, services, clock, bootId, admission, health, telemetry } = host;
   const { nodeName: node, eniIDs } = recorded;
   const subnet = parsePrefix(recorded.subnet);
   if (subnet === undefined)
@@ -71,11 +71,17 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
     differed: (ip, difference) => telemetry.record({ event: "store.differed", ip, ...difference }),
   });
   const memberFile = join(host.config.stateDir, MEMBER_FILE);
-  const withhold = (blocks: readonly Prefix[]): void => {
-    services.ledger.withheld = blocks;
-    mirror.restart();
-  };
-  const selfFence = await openSelfFence({ clock, bootId, memberFile, withhold });
+  const selfFence = await openSelfFence({
+    clock,
+    bootId,
+    memberFile,
+    onWithheld: () => mirror.restart(),
+  });
+  admission.listenTo((mac) =>
+    mac === undefined
+      ? selfFence.facts()
+      : { ...selfFence.facts(), isArriving: moving.awaits(mac) },
+  );
   const { platform, instance } = machineOf(recorded).machine ?? {};
   // An older release promised to stop here too, although no reclaimer can take such a node's blocks.
   if (!isCloud(recorded.platform)) await selfFence.settled(0);
@@ -103,14 +109,6 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
   const joined: Membership["joined"] = () => membership.joined();
   const storeLink = new StoreLink(joined);
   const moving = wireMoves(host, { mirror, selfFence, joined, storeLink });
-  const { message: awaitsOldSession } = twinError(own);
-  health.awaited = () => [awaitsOldSession, RESTORED].find((why) => why === selfFence.closed());
-  const closed: Closed = (mac, isRepeat) => {
-    // After a power loss, Cocoon's VMs ask for their addresses while the old session still lives.
-    if (isRepeat === true && selfFence.closed() === awaitsOldSession) return undefined;
-    const isAwaited = mac !== undefined && moving.awaits(mac);
-    return selfFence.closed() ?? (isAwaited ? "its address is on its way here" : undefined);
-  };
   const problems = copyProblems(
     () => health.problems(),
     () => membership.touch(),
@@ -165,7 +163,7 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
         health.warn(SPACE, { what: "the central store is filling up", why: detail, next: remedy });
     },
     async replaced({ message }, isSetAside) {
-      const isNew = selfFence.closed() !== message;
+      const isNew = selfFence.facts().lost?.code !== "replaced";
       if (!(await selfFence.lost(message, isSetAside))) return false;
       if (isNew) telemetry.record({ event: "node.over", node, reason: message });
       const { ledger } = services;
@@ -194,11 +192,10 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
       runTasks([membership, problems, ...moving.tasks], signal).catch((thrown: unknown) =>
         Promise.reject(asError(asError(thrown).cause)),
       ),
-    closed,
     restart: () => mirror.restart(),
     view() {
       const standing = membership.standing();
-      const closed = selfFence.closed();
+      const closed = admission.onNode().why;
       return {
         store: shownAddress(address),
         member: "epoch" in standing,

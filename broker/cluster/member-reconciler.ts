@@ -267,7 +267,8 @@ export class MemberReconciler {
       const blocks =
         living?.isTwin === true ? [] : disputedPart(claimant, [...opposed, ...claimed]);
       options.conflict?.(error, blocks);
-      await options.selfFence.conflict(error?.message, blocks);
+      const code = living?.isTwin === true ? "old-session" : "conflict";
+      await options.selfFence.conflict(error && { code, why: error.message }, blocks);
     }
     const session = async (): Promise<Session> => (await this.#session(central)).session;
     this.#filed = await fileDisputes(central, claimant, {
@@ -281,7 +282,7 @@ export class MemberReconciler {
     const proof = "another machine runs with the same state";
     const error = cloneError(this.#options, proof);
     this.final = { error, endsBroker: false };
-    await this.#options.selfFence.conflict(error.message);
+    await this.#options.selfFence.conflict({ code: "conflict", why: error.message });
     await keepCloneProof(this.#options, proof);
     throw error;
   }

@@ -1,29 +1,34 @@
-// Whether the node may give anything new away. Where dead nodes' subnets go to others by themselves, a node that is cut off stops in
+// What a member knows about its right to allocate, kept in member.json.
+// Where dead nodes' subnets go to others by themselves, a node that is cut off stops in
 // time: nobody may get an address here that somebody else is about to have.
 
+import { isDeepStrictEqual } from "node:util";
 import { type Prefix, formatPrefix, parsePrefix } from "#core/address/prefix.ts";
 import { SECOND, type Millis } from "#core/time.ts";
-import type { Clock, Closed } from "#core/ports.ts";
-import { type KeptFence, keepPromises, readPromises } from "#state/member-file.ts";
+import type { Clock } from "#core/ports.ts";
+import type { Facts } from "#core/holdings/verdict.ts";
+import { type KeptFence, type MemberFile, keepPromises, readMember } from "#state/member-file.ts";
 
 /** The kept time is behind the true one by no more than this: a broker that starts anew is early by it, never late. */
 const KEEP_EVERY = 60 * SECOND;
 
-export const RESTORED =
-  "its state may be an old copy, and the store has not yet confirmed that its addresses are still its own";
+/** member.json has only a conflict's text, so this text also marks the stored conflict with an old session. */
+export const oldSessionText = (node: string): string =>
+  `node ${node} has a live session from another machine or an earlier boot`;
+
+type Conflict = Facts["conflict"];
 
 export interface SelfFenceOptions {
   readonly clock: Pick<Clock, "boottime">;
   readonly bootId: string;
   /** Where the promise outlives the process. */
   readonly memberFile: string;
-  /** Receives the blocks from which nothing may be allocated while the other blocks serve. */
-  readonly withhold?: (blocks: readonly Prefix[]) => void;
+  /** The withheld blocks are others now. */
+  readonly onWithheld?: () => void;
 }
 
 export interface SelfFence {
-  /** Asked at every decision, and again before its answer leaves: the process may have stood still in between. */
-  readonly closed: Closed;
+  readonly facts: () => Facts;
   /**
    * The node is a member. `heard`: when the store heard of it last, on the clock of the time since boot. That counts, not when its session
    * ends: an etcd whose leader stood still ends living ones at once (etcd-io/etcd#15247).
@@ -37,7 +42,7 @@ export interface SelfFence {
    */
   lost(reason: string, isSetAside: boolean): Promise<boolean>;
   /** Another living machine holds some of its addresses, or no longer does. Holds over a restart. With `blocks`, only those stop. */
-  conflict(reason: string | undefined, blocks?: readonly Prefix[]): Promise<void>;
+  conflict(reason: Conflict, blocks?: readonly Prefix[]): Promise<void>;
   /** The state folder may be an old copy, or has now been compared with the store. Holds over a restart. */
   restored(isRestored: boolean): Promise<void>;
   /** These addresses may have left since the state folder was written. They get no new holder until `restored(false)`. */
@@ -52,17 +57,30 @@ export interface SelfFence {
 
 export async function openSelfFence(options: SelfFenceOptions): Promise<SelfFence> {
   const { clock, bootId, memberFile } = options;
-  const { fence: before, ...promised } = await readPromises(memberFile);
+  const {
+    fence: before,
+    node = "",
+    ...promised
+  }: Partial<MemberFile> = (await readMember(memberFile)) ?? {};
   let seconds = before?.seconds ?? 0;
   // How long the machine was off, nobody knows: after a reboot the store must be heard of first.
   const known = before?.bootId === bootId ? before.certain : -Infinity;
   let certain = (): Millis => known;
   let kept = before;
-  let lost = promised.over;
-  let { conflict, disputed = [] } = promised;
+  let lost: Facts["lost"] =
+    promised.over === undefined ? undefined : { code: "replaced", why: promised.over };
+  const { conflict: why } = promised;
+  let { disputed = [] } = promised;
+  let conflict: Conflict =
+    why === undefined
+      ? undefined
+      : { code: why === oldSessionText(node) ? "old-session" : "conflict", why };
   let doubted: readonly Prefix[] = [];
-  const withhold = (): void =>
-    options.withhold?.([...disputed.flatMap((block) => parsePrefix(block) ?? []), ...doubted]);
+  let withheld: readonly Prefix[] = [];
+  const withhold = (): void => {
+    withheld = [...disputed.flatMap((block) => parsePrefix(block) ?? []), ...doubted];
+    options.onWithheld?.();
+  };
   const doubt = (addresses: readonly Prefix[]): void => {
     if (addresses.length + doubted.length === 0) return;
     doubted = addresses;
@@ -83,33 +101,34 @@ export async function openSelfFence(options: SelfFenceOptions): Promise<SelfFenc
   }
 
   return {
-    closed() {
-      if (lost !== undefined) return lost;
-      if (conflict !== undefined && disputed.length === 0) return conflict;
-      if (isRestored) return RESTORED;
-      if (isDrained) return "the node is being drained";
-      if (seconds === 0 || clock.boottime() < certain() + seconds * SECOND) return undefined;
-      return `the cluster has had no heartbeat from this node for ${seconds} s and may reassign its subnet`;
-    },
+    facts: () => ({
+      lost,
+      conflict: disputed.length === 0 ? conflict : undefined,
+      withheld,
+      isRestored,
+      isDrained,
+      fencedAfter:
+        seconds === 0 || clock.boottime() < certain() + seconds * SECOND ? undefined : seconds,
+    }),
     joined(heard) {
       certain = heard;
       lost = undefined;
     },
     givenUp(reason) {
-      lost ??= reason;
+      lost ??= { code: "given-up", why: reason };
     },
     async lost(reason, isSetAside) {
       if (isSetAside && seconds === 0) return false;
-      lost = reason;
+      lost = { code: "replaced", why: reason };
       await keepPromises(memberFile, { over: reason });
       return true;
     },
     async conflict(reason, blocks = []) {
       const texts = blocks.map(formatPrefix);
-      if (reason === conflict && texts.join() === disputed.join()) return;
+      if (isDeepStrictEqual(reason, conflict) && texts.join() === disputed.join()) return;
       [conflict, disputed] = [reason, texts];
       withhold();
-      await keepPromises(memberFile, { conflict, disputed });
+      await keepPromises(memberFile, { conflict: conflict?.why, disputed });
     },
     doubt,
     async restored(wanted) {

@@ -10,13 +10,14 @@ import { BrokerError, toBrokerError } from "#core/errors.ts";
 import { kubeletWarnings } from "#core/kubelet-warnings.ts";
 import { problemOf } from "#core/problems/table.ts";
 import { MINUTE, SECOND } from "#core/time.ts";
+import { type Facts, type Verdict, verdictOn } from "#core/holdings/verdict.ts";
 import { type NodeRecord, readNodeRecord, writeNodeRecord } from "#state/node-record.ts";
 import { createKeeper } from "#broker/keeper.ts";
 import { type Task, runTasks } from "#broker/task.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
 import { type LostSubnet, lostSubnet, peersOf } from "./judge-nodes.ts";
-import { type RangeFacts, type RangeVerdict, judgeRange } from "./judge-range.ts";
+import { type RangeFacts, judgeRange } from "./judge-range.ts";
 import { createNodeFeed } from "./node-feed.ts";
 
 export interface FollowOptions {
@@ -34,10 +35,7 @@ export interface FollowOptions {
 }
 
 export interface NodeFollower extends Task {
-  /** Why nothing may be allocated. */
-  readonly closed: () => string | undefined;
-  /** Why no lease may be renewed. */
-  readonly revoked: () => string | undefined;
+  readonly facts: () => Facts;
 }
 
 const RECHECK = 10 * SECOND;
@@ -52,10 +50,10 @@ const NETWORK_AVAILABLE = JSON.stringify({
   },
 });
 
-const WHAT: Readonly<Record<RangeVerdict["state"], string>> = {
-  open: "Addresses of this node may be in use twice",
-  closed: "The node accepts no new pods or VMs",
-  revoked: "The node accepts no new pods or VMs, and renews no leases",
+const WHAT: Readonly<Record<Verdict["answer"], string>> = {
+  allocate: "Addresses of this node may be in use twice",
+  renew: "The node accepts no new pods or VMs",
+  refuse: "The node accepts no new pods or VMs, and renews no leases",
 };
 
 export async function followNodes(
@@ -76,18 +74,18 @@ export async function followNodes(
     wasConfirmed: isRecorded() && record?.confirmedInBoot === bootId,
     holder: "unknown",
   };
-  let verdict = judgeRange(facts);
+  let fault = judgeRange(facts);
 
   function learn(news: Partial<RangeFacts>): void {
-    const before = verdict;
+    const before = fault;
     facts = { ...facts, ...news };
-    verdict = judgeRange(facts);
-    if (verdict === undefined) facts = { ...facts, wasConfirmed: true };
+    fault = judgeRange(facts);
+    if (fault === undefined) facts = { ...facts, wasConfirmed: true };
     // A Node that returns with the same range is checked like a new one.
     else if (facts.lost !== undefined) facts = { ...facts, wasConfirmed: false, holder: "unknown" };
-    if (isDeepStrictEqual(verdict, before)) return;
-    if (verdict === undefined) log.info(`${subnet} is this node's range`);
-    else if (facts.lost !== undefined || facts.holder !== "unknown") log.warn(verdict.why);
+    if (isDeepStrictEqual(fault, before)) return;
+    if (fault === undefined) log.info(`${subnet} is this node's range`);
+    else if (facts.lost !== undefined || facts.holder !== "unknown") log.warn(fault.why);
     keeper.touch();
     if (facts.holder === "unknown") prober.touch();
   }
@@ -142,7 +140,7 @@ export async function followNodes(
     async look() {
       if (facts.lost === undefined)
         learn({ holder: (await options.findHolder(list?.nodes.get(name)?.address)) ?? "none" });
-      return verdict === undefined && facts.isConnected ? PROBE : PROBE_IN_DOUBT;
+      return fault === undefined && facts.isConnected ? PROBE : PROBE_IN_DOUBT;
     },
     trouble: ({ message, hint }) =>
       health.warn(
@@ -155,7 +153,7 @@ export async function followNodes(
   const feed = createNodeFeed({
     access,
     changed: nodesChanged,
-    mayResume: () => verdict === undefined,
+    mayResume: () => fault === undefined,
     failed({ message, hint }) {
       if (facts.isConnected) prober.touch();
       learn({ isConnected: false });
@@ -168,11 +166,11 @@ export async function followNodes(
   health.warn(
     "kubernetes-node",
     () =>
-      verdict &&
+      fault &&
       problemOf("kubernetes-node", {
-        what: WHAT[verdict.state],
-        why: verdict.why,
-        advice: verdict.next,
+        what: WHAT[verdictOn({ range: fault }).answer],
+        why: fault.why,
+        advice: fault.next,
       }),
   );
   health.warn("kubelet", () => {
@@ -186,14 +184,13 @@ export async function followNodes(
     return problemOf("network-unavailable", { node: name, reason, patch: NETWORK_AVAILABLE });
   });
   // After a boot, VMs would get their old addresses before the first answer.
-  if (verdict !== undefined) {
+  if (fault !== undefined) {
     await feed.begin(starting);
     await prober.begin(starting);
   }
   return {
     name: "kubernetes",
-    closed: () => (verdict?.state === "open" ? undefined : verdict?.why),
-    revoked: () => (verdict?.state === "revoked" ? verdict.why : undefined),
+    facts: () => ({ range: fault }),
     run: (signal) => runTasks([keeper, prober, feed], signal),
   };
 }

@@ -1,6 +1,7 @@
-// Whether a node may allocate and renew addresses of its range, from the API server's word and from the node's link. Pure.
+// What is wrong with a node's range, from the API server's word and from the node's link. Pure.
 
 import type { Mac } from "#core/address/address.ts";
+import type { Facts } from "#core/holdings/verdict.ts";
 import type { LostSubnet } from "./judge-nodes.ts";
 
 export interface RangeFacts {
@@ -15,26 +16,21 @@ export interface RangeFacts {
   readonly holder: Mac | "none" | "unknown";
 }
 
-export interface RangeVerdict {
-  /** A node that is `closed` gives out no new address. Once the range is `revoked`, it renews no lease either. */
-  readonly state: "open" | "closed" | "revoked";
-  readonly why: string;
-  readonly next: string;
-}
+export type RangeFault = NonNullable<Facts["range"]> & { readonly next: string };
 
 const CHECK_API = "check the API server and this node's kube-proxy";
 
 /** Undefined when all is well. */
-export function judgeRange(facts: RangeFacts): RangeVerdict | undefined {
+export function judgeRange(facts: RangeFacts): RangeFault | undefined {
   const { subnet, lost, isConnected, wasConfirmed, holder } = facts;
-  if (lost !== undefined) return { ...lost, state: lost.isDisputed ? "closed" : "revoked" };
+  if (lost !== undefined)
+    return { ...lost, code: lost.isDisputed ? "range-disputed" : "range-lost" };
   if (holder !== "none" && holder !== "unknown") {
     const why = `the machine with the MAC ${holder} also uses ${subnet}`;
     // This node cannot see whether its Node was deleted, and the other machine suggests so.
-    if (!isConnected) return { state: "revoked", why, next: CHECK_API };
+    if (!isConnected) return { code: "range-reused", why, next: CHECK_API };
     return {
-      // The other machine may belong to another cluster, which must not stop a working node.
-      state: wasConfirmed ? "open" : "closed",
+      code: wasConfirmed ? "range-shared" : "range-unconfirmed",
       why,
       next: "if its Node was deleted, switch it off or let it join again; if it belongs to another cluster, set range-check to false (docs/kubernetes.md)",
     };
@@ -43,9 +39,9 @@ export function judgeRange(facts: RangeFacts): RangeVerdict | undefined {
   // The Node may have been deleted while the machine was off.
   if (!isConnected) {
     const why = `the API server has not confirmed that ${subnet} is this node's podCIDR`;
-    return { state: "closed", why, next: CHECK_API };
+    return { code: "range-unconfirmed", why, next: CHECK_API };
   }
   if (holder === "none") return undefined;
   const why = `the broker has not yet checked that no other machine uses ${subnet}`;
-  return { state: "closed", why, next: "wait a few seconds" };
+  return { code: "range-unconfirmed", why, next: "wait a few seconds" };
 }

@@ -2,7 +2,6 @@
 
 import type { Ip } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
-import type { Closed, Elsewhere } from "#core/ports.ts";
 import { availableIn } from "#core/decide/capacity.ts";
 import { decideAttach, fits, type AttachOutcome, type AttachRequest } from "#core/decide/attach.ts";
 import {
@@ -16,14 +15,14 @@ import {
 import { type ContainerOwner, type Lease } from "#core/ledger/lease.ts";
 import type { Pool } from "#core/address/range.ts";
 import { vmOfAttachment } from "#core/ledger/vm.ts";
+import type { Gate } from "./gate.ts";
 import type { Vms } from "./vms.ts";
 import type { Leasing } from "./writer.ts";
 
 export interface ContainersOptions {
   readonly leasing: Leasing;
   readonly vms?: Pick<Vms, "recordOf" | "reuseOne" | "canReuse">;
-  readonly closed: Closed;
-  readonly elsewhere?: Elsewhere | undefined;
+  readonly gate: Gate;
   readonly routeStands: (ip: Ip) => Promise<boolean>;
   /** Reads which addresses the bridge's ports have taken since the last call. */
   readonly findHolders?: (() => void) | undefined;
@@ -33,12 +32,12 @@ export const detach = (leasing: Leasing, request: DetachRequest): Promise<Releas
   leasing.submit("DEL", (state, moment) => decideDetach(state, request, moment));
 
 export function createContainers(options: ContainersOptions) {
-  const { leasing, vms, closed, elsewhere, routeStands } = options;
+  const { leasing, vms, gate, routeStands } = options;
   const { ledger } = leasing;
   const refuseWhenClosed = (isRepeat: boolean): void => {
-    const reason = closed(undefined, isRepeat);
-    if (reason === undefined) return;
-    throw new BrokerError("not-ready", `this node allocates no addresses: ${reason}`, {
+    const verdict = gate.verdict();
+    if (verdict.answer === "allocate" || (isRepeat && verdict.repeatsAdd)) return;
+    throw new BrokerError("not-ready", `this node allocates no addresses: ${verdict.why}`, {
       hint: "send the pod to another node; cocoon-net status shows this node's state",
     });
   };
@@ -49,7 +48,7 @@ export function createContainers(options: ContainersOptions) {
       const vm = vmOfAttachment(request.owner, request.attachment);
       const cocoon = vm && (await vms?.recordOf(vm, request.requested.length > 0));
       if (vm !== undefined && held.length === 0)
-        await elsewhere?.bring({
+        await gate.elsewhere?.bring({
           name: vm.nic === 0 ? cocoon?.name : undefined,
           attached: { id: vm.id, requested: request.requested[0] },
         });

@@ -1,10 +1,11 @@
 // What a cluster or Kubernetes has to say before the node gives out an address.
 
-import type { Closed, Elsewhere } from "#core/ports.ts";
+import type { Elsewhere } from "#core/ports.ts";
+import type { Mac } from "#core/address/address.ts";
+import type { Verdict } from "#core/holdings/verdict.ts";
 
 export interface Gate {
-  readonly closed: Closed;
+  /** `mac` is the VM that asks. */
+  readonly verdict: (mac?: Mac) => Verdict;
   readonly elsewhere?: Elsewhere | undefined;
-  /** Why no VM is answered, not even one that renews. */
-  readonly stopped?: (() => string | undefined) | undefined;
 }

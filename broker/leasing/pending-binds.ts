@@ -1,7 +1,7 @@
 // Tracks the ACKs in progress. A node may close during a commit, and must then tell no VM of a new address.
 
 import type { Ip, Mac } from "#core/address/address.ts";
-import type { Closed } from "#core/ports.ts";
+import type { Gate } from "./gate.ts";
 
 /** A VM that hears nothing asks again. All its requests for one address share this, so that they get the same answer. */
 export interface PendingBind extends Disposable {
@@ -12,14 +12,14 @@ export interface PendingBind extends Disposable {
 }
 
 export class PendingBinds {
-  readonly #closed: Closed;
+  readonly #gate: Gate;
   readonly #states = new Map<
     string,
     { requests: number; isTold: boolean; refusal?: string | undefined }
   >();
 
-  constructor(closed: Closed) {
-    this.#closed = closed;
+  constructor(gate: Gate) {
+    this.#gate = gate;
   }
 
   begin(mac: Mac, ip: Ip, isHeld: boolean): PendingBind {
@@ -28,7 +28,7 @@ export class PendingBinds {
     this.#states.set(key, state);
     state.requests += 1;
     return {
-      refusal: () => (state.isTold ? undefined : (state.refusal ??= this.#closed(mac))),
+      refusal: () => (state.isTold ? undefined : (state.refusal ??= this.#gate.verdict(mac).why)),
       told: () => void (state.isTold = true),
       [Symbol.dispose]: () => {
         if (--state.requests === 0) this.#states.delete(key);

@@ -55,7 +55,7 @@ export function createStaticAddresses(options: StaticAddressesOptions): Keeper {
   const mayUse = (port: number, mac: Mac): boolean =>
     guards.ports.claim(port, mac).kind !== "refused" || !bridge.options.macCheck;
 
-  const isClosed = (mac: Mac): boolean => (gate.stopped?.() ?? gate.closed(mac)) !== undefined;
+  const isClosed = (mac: Mac): boolean => gate.verdict(mac).answer !== "allocate";
 
   /** A veth is not checked until it has a lease, so its frames are not reported. */
   const hasIdleVeth = (): boolean =>
@@ -161,8 +161,7 @@ export function createStaticAddresses(options: StaticAddressesOptions): Keeper {
       const ended = [...ledger.reservations.floating()].filter((one) =>
         needsFloatingLease(ledger, pool, one),
       );
-      for (const { ip } of ended)
-        if ((gate.stopped?.() ?? gate.closed()) === undefined) await restore(ip);
+      for (const { ip } of ended) if (gate.verdict().answer === "allocate") await restore(ip);
       const answers: ArpAnswer[] = [];
       const unused: Ip[] = [];
       for (const { ip, holder } of ledger.reservations.all()) {

@@ -62,14 +62,14 @@ export class Vms implements VmLeasing {
 
   constructor(options: VmsOptions) {
     this.#options = options;
-    this.#binds = new PendingBinds(options.gate.closed);
+    this.#binds = new PendingBinds(options.gate);
   }
 
   /** Returns a promise only when it has to wait for a commit, a namespace or Cocoon. */
   offer(request: OfferRequest, port?: number): Eventually<OfferAnswer> {
     const { leasing, bridge, guards, gate } = this.#options;
     const { mac } = request;
-    if (gate.stopped?.() !== undefined) return { kind: "closed" };
+    if (gate.verdict().answer === "refuse") return { kind: "closed" };
     const sender = this.#admit(request, port);
     if (typeof sender === "string") return { kind: sender };
     const charge = (answer: OfferAnswer): OfferAnswer => {
@@ -93,8 +93,8 @@ export class Vms implements VmLeasing {
   async bind(request: BindRequest, port?: number): Promise<BindAnswer> {
     const { bridge, guards, gate } = this.#options;
     const { mac, ip } = request;
-    const reason = gate.stopped?.();
-    if (reason !== undefined) return { kind: "silent", reason };
+    const verdict = gate.verdict();
+    if (verdict.answer === "refuse") return { kind: "silent", reason: verdict.why };
     const sender = this.#admit(request, port);
     if (typeof sender === "string") return { kind: "silent", reason: SILENCE[sender] };
     bridge.charges.track(1, mac);
@@ -221,7 +221,7 @@ export class Vms implements VmLeasing {
   #offer(request: OfferRequest, mayReuse = true): Eventually<OfferAnswer> {
     const { leasing, pool, guards, gate, emit } = this.#options;
     const { mac } = request;
-    const isClosed = gate.closed(mac) !== undefined;
+    const isClosed = gate.verdict(mac).answer !== "allocate";
     let room = isClosed || !mayReuse ? undefined : this.#reusing.get(mac);
     if (room === undefined) {
       const node = { isClosed, vms: mayReuse ? guards : undefined };
@@ -245,7 +245,7 @@ export class Vms implements VmLeasing {
     const { leasing, pool, guards, gate } = this.#options;
     const { mac, ip, mode } = request;
     // A client that remembers its lease starts without a DISCOVER.
-    if (mode === "init-reboot" && gate.closed(mac) === undefined) {
+    if (mode === "init-reboot" && gate.verdict(mac).answer === "allocate") {
       const reuse = reuseReserved(leasing.ledger, applicantOf(request), guards);
       if (reuse !== undefined) await this.#reuse(reuse);
     }

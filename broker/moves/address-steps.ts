@@ -17,14 +17,13 @@ import { isOfPool } from "#core/space/pool.ts";
 import type { DecisionTime, Millis } from "#core/time.ts";
 import { formatPrefix } from "#core/address/prefix.ts";
 import { giveUpAddress, hostAddress } from "#core/holdings/changes.ts";
-import { blockAround, hasAddress, isHome } from "#core/holdings/holdings.ts";
+import { blockAround, hasAddress } from "#core/holdings/holdings.ts";
 import type { Move } from "#cluster/moves/move-record.ts";
 import { holdingsOf, subnetOf } from "#state/pool-holdings.ts";
 import type { AddressOwner } from "#broker/addresses/owner.ts";
 import type { LeaseMirror } from "#broker/cluster/lease-mirror.ts";
 import type { MovePorts } from "./move-ports.ts";
 
-export const NOT_OF_POOL = "it is not an address of its pool";
 const KEPT = {
   pod: "a pod has it, and pods do not move: delete the pod first",
   unblocked: "it cannot block the address while guest-mac-check is off: use cocoon-net move",
@@ -102,13 +101,6 @@ export function addressSteps(options: AddressStepOptions) {
       };
       // An address that has left the pool must finish its move, or no node would have it.
       if (hasAddress(holdings, ip)) refused = reasonToKeep(ledger, ip, move, facts) ?? noRoute;
-      // Nothing would record that it is away, so this node could still reserve it.
-      else if (
-        move.to.node !== move.from.node &&
-        isHome(holdings, ip) &&
-        !holdings.away.includes(ip)
-      )
-        refused = NOT_OF_POOL;
       return refused === undefined ? giveUpAddress(holdings, ip) : holdings;
     });
     if (refused !== undefined) return { refused };

@@ -20,7 +20,7 @@ import type { Member } from "#cluster/registration.ts";
 import { type Condition, type KeyChange, MAX_PAGE } from "#cluster/store.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
 import { within } from "#io/wait.ts";
-import { type AddressStepOptions, NOT_OF_POOL, addressSteps } from "./address-steps.ts";
+import { type AddressStepOptions, addressSteps } from "./address-steps.ts";
 import { isHosted } from "#broker/cluster/link-checks.ts";
 import { type OwnInCloud, compareAddresses, fetchMissing } from "./moved-addresses.ts";
 import { valueIn } from "#broker/cluster/own-keys.ts";
@@ -161,7 +161,7 @@ export function createMoves(options: MovesOptions): Moves {
         await make([{ key: entry.key }]);
       else if (isLeaving && move.refused === "" && needsHolder(move)) {
         const file = await readPool();
-        const refused = file.away.includes(ip) ? LOST : NOT_OF_POOL;
+        const refused = file.away.includes(ip) ? LOST : "it is not an address of its pool";
         const next = hasAddress(holdingsOf(file), ip) ? { held: true } : { refused };
         await record({ ...move, ...next });
       } else if (isLeaving && move.refused === "") {

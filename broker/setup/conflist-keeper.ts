@@ -50,7 +50,7 @@ export interface ConflistsOptions {
       | "spoolPath"
       | "vmsOnly"
     >;
-  readonly health: Pick<Health, "warn" | "clear" | "unfit" | "awaited">;
+  readonly health: Pick<Health, "warn" | "clear" | "unconfirmed">;
   readonly mtu: BridgeMtu;
   readonly wrote: (fileName: string) => void;
   /** Calls back when something in the folders changes; answers whether it can. */
@@ -65,7 +65,7 @@ export function createConflists(options: ConflistsOptions): Keeper {
   const { config, health, mtu, wrote, trouble } = options;
   let mayBeDefault = false;
   let hasBeenReady = false;
-  const isReady = (): boolean => hasBeenReady || (health.unfit ?? health.awaited()) === undefined;
+  const isReady = (): boolean => hasBeenReady || health.unconfirmed === undefined;
   const wantsGate = (): boolean =>
     config.kubernetes && config.bootGate && !config.vmsOnly && !hasCocoon(hostRoot());
 

@@ -24,6 +24,7 @@ import { Leasing } from "#broker/leasing/writer.ts";
 import { StaleFlows } from "#broker/reconcile/stale-flows.ts";
 import type { Task } from "#broker/task.ts";
 import { type ReportTrouble, labelOf, troubleText } from "#broker/problems.ts";
+import type { Admission } from "#broker/addresses/admission.ts";
 
 export interface ServicesOptions
   extends
@@ -38,6 +39,7 @@ export interface ServicesOptions
   readonly deleteFlows: DeleteFlows;
   readonly clock: Clock;
   readonly pool: Pool;
+  readonly admission: Pick<Admission, "onAddress">;
   /** Aborts when the broker is to end. */
   readonly signal?: AbortSignal | undefined;
   /** Wraps the handlers of the effects, for example to stop the process on either side of one. */
@@ -94,7 +96,7 @@ export function createServices(options: ServicesOptions): Services {
     telemetry.log.warn({ what }, `${what}: ${error.message}`);
   };
 
-  const ledger = new Ledger();
+  const ledger = new Ledger(options.admission.onAddress);
   const cocoon = new CocoonList(options.cocoonClient);
   const bridge = new Bridge({
     ...options,
@@ -178,22 +180,20 @@ export function createAllocators(
   findHolders?: () => void,
 ): Allocators {
   const { pool, telemetry, health, routes } = options;
-  const { closed } = gate;
   const emit = telemetry.record.bind(telemetry);
   const vms = new Vms({ ...services, pool, gate, emit, findHolders });
   const containers = createContainers({
     ...services,
     vms,
-    closed,
+    gate,
     findHolders,
-    elsewhere: gate.elsewhere,
     routeStands: (ip) => routes.stands(ip),
   });
   const node = {
     pool: () => pool,
     serving: () => health.notServing === undefined,
     unfit: () => health.unfit,
-    closed,
+    closed: () => gate.verdict().why,
   };
   return { vms, containers, cni: createCni({ ...options, leasing: containers, node }) };
 }

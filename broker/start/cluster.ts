@@ -50,7 +50,8 @@ interface Cluster extends Gate {
 }
 
 export async function wireCluster(parts: ClusterParts, signal: AbortSignal): Promise<Cluster> {
-  const { config, addresses, owner, services, clock, health, telemetry, recorded } = parts;
+  const { config, addresses, admission, owner, services, clock, health, telemetry, recorded } =
+    parts;
   const { store } = config;
   const end: ClusterNode["end"] = (leases) =>
     endAll(
@@ -91,7 +92,7 @@ export async function wireCluster(parts: ClusterParts, signal: AbortSignal): Pro
   const { ledger } = services;
   const onCommit = (action: () => void): void => services.onCommit(action);
   const node = { addresses, owner, ledger, membership, health, telemetry, signal };
-  const grower = nodeGrower({ ...node, warmAddresses: config.warmAddresses, onCommit });
+  const grower = nodeGrower({ ...node, admission, warmAddresses: config.warmAddresses, onCommit });
   const reclaimer =
     store !== undefined && config.reclaimer
       ? (await import("#broker/cluster/node-reclaimer.ts")).nodeReclaimer(
@@ -107,10 +108,9 @@ export async function wireCluster(parts: ClusterParts, signal: AbortSignal): Pro
   const remover = blockRemover(node, exclusively);
   return {
     membership,
-    closed: (membership ?? kubernetes)?.closed ?? (() => undefined),
+    verdict: admission.onNode,
     elsewhere: membership?.moving,
     reservations: (local) => withClusterNames(local, membership?.moving.reservations),
-    stopped: kubernetes?.revoked,
     addBlock: blockAdder({ ...node, isPod: config.kubernetes, hostAddresses }, exclusively),
     removeBlock: remover.remove,
     tasks: [membership, kubernetes, peerRoutes, grower, remover, reclaimer].filter(

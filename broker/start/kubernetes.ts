@@ -13,6 +13,7 @@ import type { Services } from "#broker/start/assemble.ts";
 import { blocksOf } from "#broker/setup/node-pool.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
+import type { Admission } from "#broker/addresses/admission.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 
 interface Parts {
@@ -23,6 +24,7 @@ interface Parts {
   readonly services: Pick<Services, "ledger">;
   readonly netlink: Netlink;
   readonly peerRoutes: PeerRoutes;
+  readonly admission: Admission;
   readonly health: Health;
   readonly telemetry: Telemetry;
 }
@@ -53,6 +55,6 @@ export async function wireKubernetes(parts: Parts, signal: AbortSignal): Promise
     },
     signal,
   );
-  parts.health.awaited = follower.closed;
+  parts.admission.listenTo(follower.facts);
   return follower;
 }

@@ -43,6 +43,7 @@ import { ServedAddresses } from "#broker/addresses/served-addresses.ts";
 import { blocksOf, readServedPool } from "#broker/setup/node-pool.ts";
 import { type Served, createServed } from "#broker/setup/served.ts";
 import { createTelemetry } from "#broker/telemetry/telemetry.ts";
+import { type Admission, createAdmission } from "#broker/addresses/admission.ts";
 import { type Services, type ServicesOptions, createServices } from "./assemble.ts";
 
 const NAMESPACE_FOLDER = "/var/run/netns";
@@ -65,6 +66,7 @@ export interface Host extends Omit<ServicesOptions, keyof Adapters>, Adapters {
   readonly config: Config & GuardSettings;
   readonly clock: SteadyClock;
   readonly addresses: ServedAddresses;
+  readonly admission: Admission;
   readonly signal: AbortSignal;
   /** When the broker was started, by its clock. */
   readonly since: Millis;
@@ -100,14 +102,15 @@ export async function open(
     now: () => clock.now(),
   });
   const notifier = opened.adopt(openNotifier(sendDatagram, telemetry.log), (told) => told.close());
-  const health = new Health();
+  const admission = createAdmission(() => addresses.holdings);
+  const health = new Health(admission.onNode);
   // A node without a pool is left as it is. With one, the file is read again once no teardown can remove it.
   await readServedPool(config.poolFile);
   refuseBesideGoDaemon(config.stateDir);
   opened.use(takeInstanceLock(config.brokerLockPath));
   opened.use(takePidFile(config.stateDir, telemetry.log));
   const recorded = await readServedPool(config.poolFile);
-  const addresses = new ServedAddresses(recorded, () => services.ledger.leases());
+  const addresses: ServedAddresses = new ServedAddresses(recorded, () => services.ledger.leases());
   await storeGuards(config, health);
   notifier.status("reading the ledger");
   const adapters = await openAdapters(config, clock, health, signal, opened);
@@ -121,6 +124,7 @@ export async function open(
     clock,
     bootId,
     pool: addresses.pool,
+    admission,
     health,
     telemetry,
     decorate,

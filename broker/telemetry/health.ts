@@ -5,6 +5,7 @@ import type { LoadedLedger } from "#core/ports.ts";
 import type { NodeItem, StatusAnswer } from "#api/contract.ts";
 import type { Problem } from "#api/problems.ts";
 import type { ExplainedLabel, Label } from "#core/problems/table.ts";
+import { ALLOCATE, type Verdict } from "#core/holdings/verdict.ts";
 
 /** Warnings kept for `status`; the oldest give way. */
 const MAX_WARNINGS = 64;
@@ -26,8 +27,6 @@ export class Health {
   closed = false;
   /** Since when the ledger takes no change, as people read it: ADDs are answered, and all fail. */
   unwritableSince: string | undefined;
-  /** Why new pods are refused for the first seconds after a power loss, while they are. VMs get their old addresses meanwhile. */
-  awaited: () => string | undefined = () => undefined;
   /** The node's whole list of problems, once the broker serves. */
   problems: () => Promise<readonly Problem[]> = async () => [];
   ledger: Omit<LoadedLedger, "records"> = { condition: "missing" };
@@ -36,6 +35,12 @@ export class Health {
     string,
     { readonly label: Label; readonly warning: Warning<Reports | string> }
   >(MAX_WARNINGS);
+
+  readonly #verdict: () => Verdict;
+
+  constructor(verdict: () => Verdict = () => ALLOCATE) {
+    this.#verdict = verdict;
+  }
 
   /** Why no pod should be sent here: it would get no address, or could reach nobody. */
   get unfit(): string | undefined {
@@ -47,9 +52,15 @@ export class Health {
       : undefined;
   }
 
+  /** Also counts a node that waits to learn whether its addresses are still its own. */
+  get unconfirmed(): string | undefined {
+    const { isUnready, why } = this.#verdict();
+    return this.unfit ?? (isUnready ? why : undefined);
+  }
+
   /** Why nobody should be sent here yet; undefined when the start is over as well. */
   get notReady(): string | undefined {
-    return this.unfit ?? this.awaited() ?? (this.announced ? undefined : "writing the conflist");
+    return this.unconfirmed ?? (this.announced ? undefined : "writing the conflist");
   }
 
   /** Keeps the newest warning with this label. A string is the cause, and the table of problems supplies the rest. */

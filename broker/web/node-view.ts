@@ -105,7 +105,7 @@ function* holdersOf({ ledger, pool, clock, portOf, stateOf }: NodeSource): Itera
   // A copy, because the ledger changes while the map is built.
   for (const lease of Array.from(ledger.leases())) {
     const { ip, mac, state, guest } = lease;
-    if (isHandedOver(pool, lease)) continue;
+    if (isHandedOver(ledger, pool, lease)) continue;
     if (state === "cooling" && ledger.reservations.at(ip) !== undefined) continue;
     const place = state === "leased" && mac !== undefined ? portOf(mac) : undefined;
     const name = state === "leased" ? (nameOf(lease) ?? ownerInWords(lease.owner)) : "no holder";

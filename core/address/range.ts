@@ -49,8 +49,6 @@ export interface Pool {
   /** `node`, or `ranges of <network>`. */
   readonly name: string;
   readonly sets: readonly RangeSet[];
-  /** Blocks that are being removed. `sets` has only their leased addresses. */
-  readonly draining?: readonly Prefix[];
   /** Whether leases get a host route: only pools bound to our bridge. */
   readonly routed: boolean;
 }

@@ -1,7 +1,7 @@
 // The ledger in memory: every address that is not free, with the indexes by which decisions find it.
 
 import type { Ip, Mac } from "#core/address/address.ts";
-import { type Prefix, containsIp, singlePrefix } from "#core/address/prefix.ts";
+import { singlePrefix } from "#core/address/prefix.ts";
 import { Expiry } from "./expiry.ts";
 import { BridgeHolders } from "./holders.ts";
 import type {
@@ -30,6 +30,7 @@ import type { Reservations } from "./reservations.ts";
 import type { VmRecords } from "./vm-records.ts";
 import { Space, type TakenPrefixes } from "#core/space/space.ts";
 import type { Millis } from "#core/time.ts";
+import { ALLOCATE, type Verdict } from "#core/holdings/verdict.ts";
 
 /**
  * One address space for the whole node: an address is taken exactly when it has a record or an offer, whatever pool it is
@@ -47,12 +48,17 @@ export class Ledger {
   readonly reservations: Omit<Reservations, "add" | "remove"> = this.#notes.reservations;
   readonly vms: Omit<VmRecords, "add" | "remove"> = this.#notes.vms;
   readonly names: Pick<LeaseIndex, "ofName" | "ofHostname" | "named"> = this.#leases;
-  /** Parts of the node's pool that may belong to another node. Their leases stay, and no new ones are made. Not stored here. */
-  withheld: readonly Prefix[] = [];
+  /** The node's verdict on an address. It is not stored. */
+  readonly verdictOn: (ip: Ip) => Verdict;
   #sequence = 0;
 
+  constructor(verdictOn: (ip: Ip) => Verdict = () => ALLOCATE) {
+    this.verdictOn = verdictOn;
+  }
+
+  /** The address may belong to another node. Its lease stays, and no new one is made. */
   isWithheld(ip: Ip): boolean {
-    return this.withheld.some((block) => containsIp(block, ip));
+    return this.verdictOn(ip).code === "withheld";
   }
 
   /** Applies the changes in order and answers with those that undo them. */

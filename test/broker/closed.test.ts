@@ -14,8 +14,7 @@ const bind = (last: number, ip: string) =>
 function world() {
   const state = { closed: false, committing: () => undefined as void };
   const store = openMemoryStore({ beforeCommit: async () => state.committing() });
-  const closed = () => (state.closed ? REASON : undefined);
-  const services = servicesOn({ store, closed });
+  const services = servicesOn({ store, facts: () => ({ isDrained: state.closed }) });
   const { containers, vms: guests } = services;
   const attach = (id: string) =>
     containers.attach({
@@ -79,7 +78,11 @@ test("a guest that asks again before it was answered is told of nothing either",
 
 test("a node whose range was revoked renews nothing, and still takes a release", async () => {
   let reason: string | undefined;
-  const { vms, ledger } = servicesOn({ stopped: () => reason });
+  const { vms, ledger } = servicesOn({
+    facts: () => ({
+      range: reason === undefined ? undefined : { code: "range-lost", why: reason },
+    }),
+  });
   const request = bind(1, "10.9.0.2");
   expect(await vms.bind(request)).toMatchObject({ kind: "bound" });
   reason = "its Node is gone";

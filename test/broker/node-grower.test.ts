@@ -31,6 +31,7 @@ test("a node that is to grow says so when it knows no cluster", () => {
   const health = new Health();
   const grower = nodeGrower({
     warmAddresses: 6,
+    admission: { onAll: never },
     addresses: new ServedAddresses(withProvisioning(pool, growing), () => []),
     owner: { read: never, change: never, changeFile: never, write: never, settle: never },
     ledger: new Ledger(),

@@ -3,10 +3,9 @@
 import { expect, test } from "vitest";
 import { type Ip, ip } from "#core/address/address.ts";
 import { parsePrefix } from "#core/address/prefix.ts";
-import type { Closed } from "#core/ports.ts";
 import { nodePool } from "#core/space/pool.ts";
+import type { Facts } from "#core/holdings/verdict.ts";
 import { compareAddresses } from "#broker/moves/moved-addresses.ts";
-import { createContainers } from "#broker/leasing/containers.ts";
 import { freeBlocks, markLeaving } from "#cluster/growth/further-blocks.ts";
 import { readBlocks } from "#cluster/registration.ts";
 import { put } from "#test/kit/central-client.ts";
@@ -20,9 +19,9 @@ const subnet = parsePrefix("10.9.0.0/29")!;
 const further = { subnet: parsePrefix("10.9.1.0/30")!, gateway: ip("10.9.1.1") };
 const pool = nodePool({ subnet, gateway: ip("10.9.0.1"), blocks: [further] });
 
-function startNode(closed: Closed = () => undefined) {
-  const { leasing, ledger, vms: guests } = servicesOn({ pool });
-  const containers = createContainers({ leasing, closed, routeStands: async () => true });
+function startNode() {
+  let facts: Facts = {};
+  const { containers, vms: guests } = servicesOn({ pool, facts: () => facts });
   async function add(id: string, ...requested: Ip[]) {
     const attachment = { netns: `/run/netns/${id}`, stamp: stamp(1, BOOT) };
     const outcome = await containers.attach({
@@ -36,30 +35,29 @@ function startNode(closed: Closed = () => undefined) {
   }
   const bind = async (last: number, address: string) =>
     (await guests.bind({ mac: mac(last), ip: ip(address), mode: "init-reboot", seconds: 60 })).kind;
-  return { ledger, guests, add, bind };
+  return { guests, add, bind, report: (news: Facts) => void (facts = news) };
 }
 
 test("a disputed block keeps its leases and makes no new one, while the other block serves", async () => {
-  const { ledger, guests, add, bind } = startNode();
+  const { guests, add, bind, report } = startNode();
   await add("old");
   await bind(1, "10.9.0.3");
   await bind(2, "10.9.0.4");
   await guests.release({ mac: mac(2), ip: ip("10.9.0.4") });
-  ledger.withheld = [subnet];
+  report({ withheld: [subnet] });
   expect([await add("old"), await bind(1, "10.9.0.3")]).toEqual(["10.9.0.2", "bound"]);
   expect([await add("new"), await add("next")]).toEqual(["10.9.1.2", "pool-exhausted"]);
   expect(await add("named", ip("10.9.0.5"))).toBe("address-unavailable");
   expect(await bind(3, "10.9.0.5")).toBe("refused");
   expect(guests.offer({ mac: mac(2) })).toEqual({ kind: "exhausted" });
-  ledger.withheld = [];
+  report({});
   expect(await add("next")).toBe("10.9.0.5");
 });
 
 test("a node that waits for its old session answers an ADD only with the address that the interface holds", async () => {
-  let isWaiting = false;
-  const { add } = startNode((_, isRepeat) => (isWaiting && !isRepeat ? "waiting" : undefined));
+  const { add, report } = startNode();
   await add("vm");
-  isWaiting = true;
+  report({ conflict: { code: "old-session", why: "waiting" } });
   expect(await add("vm")).toBe("10.9.0.2");
   await expect(add("vm", ip("10.9.0.5"))).rejects.toThrow("waiting");
   await expect(add("new")).rejects.toThrow("waiting");

@@ -8,6 +8,7 @@ import { parsePrefix } from "#core/address/prefix.ts";
 import { BrokerError } from "#core/errors.ts";
 import { GIVEN_UP } from "#core/cluster/membership.ts";
 import { MINUTE } from "#core/time.ts";
+import { verdictOn } from "#core/holdings/verdict.ts";
 import { systemClock } from "#service/system-clock.ts";
 import { openSelfFence } from "#broker/cluster/self-fence.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
@@ -117,13 +118,13 @@ test("one that is being given up gives nothing new away until that is called off
   const [entry] = await store.get([key]);
   const record: object = JSON.parse(entry?.value ?? "");
   await put(store, key, JSON.stringify({ ...record, status: GIVEN_UP }));
-  expect(fence.closed()).toBe(undefined);
+  expect(verdictOn(fence.facts()).why).toBe(undefined);
   node.mend();
-  await waitFor(() => fence.closed(), { what: "it to hear of it" });
-  expect(fence.closed()).toContain("is reclaiming the subnet");
+  await waitFor(() => verdictOn(fence.facts()).why, { what: "it to hear of it" });
+  expect(verdictOn(fence.facts()).why).toContain("is reclaiming the subnet");
   await put(store, key, JSON.stringify({ ...record, status: "Ready" }));
   await node.member(2);
-  expect(fence.closed()).toBe(undefined);
+  expect(verdictOn(fence.facts()).why).toBe(undefined);
 });
 
 test("a session's key that somebody deleted is made anew, a record that makes no sense is named until it is gone", async () => {

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { fencedAfter } from "#core/cluster/reclaim-rules.ts";
 import { MINUTE, SECOND } from "#core/time.ts";
+import { verdictOn } from "#core/holdings/verdict.ts";
 import { openSelfFence } from "#broker/cluster/self-fence.ts";
 import { keepIdentity, readPromises } from "#state/member-file.ts";
 import { type TemporaryFolder, temporaryFolder } from "#test/kit/temporary-folder.ts";
@@ -28,23 +29,23 @@ test("without a promise it never stops", async () => {
   await fence.promise(0);
   await fence.settled(0);
   now = 1e12;
-  expect(fence.closed()).toBe(undefined);
+  expect(verdictOn(fence.facts()).why).toBe(undefined);
   expect(await fence.lost("its epoch is over", true)).toBe(false);
-  expect(fence.closed()).toBe(undefined);
+  expect(verdictOn(fence.facts()).why).toBe(undefined);
 });
 
 test("what is another's, and what an operator empties, stays closed over a restart until the store says otherwise", async () => {
   const fence = await open();
   fence.joined(heard);
   await fence.drain(true);
-  expect((await open("next boot")).closed()).toBe("the node is being drained");
+  expect(verdictOn((await open("next boot")).facts()).why).toBe("the node is being drained");
   await fence.drain(false);
-  expect((await open()).closed()).toBe(undefined);
+  expect(verdictOn((await open()).facts()).why).toBe(undefined);
   expect(await fence.lost("its epoch is over", false)).toBe(true);
-  expect((await open()).closed()).toBe("its epoch is over");
+  expect(verdictOn((await open()).facts()).why).toBe("its epoch is over");
   // Registering again writes the same file.
   await keepIdentity(memberFile(), { cluster: "c", node: "one", instance: "i", epoch: 1 });
-  expect((await open()).closed()).toBe(undefined);
+  expect(verdictOn((await open()).facts()).why).toBe(undefined);
 });
 
 test("it stops so long after it was heard of, and before anybody else may count on it", async () => {
@@ -52,12 +53,12 @@ test("it stops so long after it was heard of, and before anybody else may count 
   fence.joined(heard);
   await fence.promise(600);
   now = 1_600 * SECOND - 1;
-  expect(fence.closed()).toBe(undefined);
+  expect(verdictOn(fence.facts()).why).toBe(undefined);
   now += 1;
-  expect(fence.closed()).toMatch(/has had no heartbeat from this node for 600 s/);
+  expect(verdictOn(fence.facts()).why).toMatch(/has had no heartbeat from this node for 600 s/);
   expect(1_000 + fencedAfter(600)).toBeGreaterThan(now / SECOND);
   fence.joined(() => now);
-  expect(fence.closed()).toBe(undefined);
+  expect(verdictOn(fence.facts()).why).toBe(undefined);
 });
 
 test("a broker that starts anew without the store stops no later than the one before it", async () => {
@@ -70,9 +71,9 @@ test("a broker that starts anew without the store stops no later than the one be
   last += MINUTE - 1;
   const after = await open();
   now = 1_660 * SECOND - 1;
-  expect(after.closed()).toBe(undefined);
+  expect(verdictOn(after.facts()).why).toBe(undefined);
   now += 1;
-  expect(after.closed()).toBeDefined();
+  expect(verdictOn(after.facts()).why).toBeDefined();
 });
 
 test("a promise holds in a cluster that was made anew, until that one says otherwise", async () => {
@@ -85,10 +86,10 @@ test("a promise holds in a cluster that was made anew, until that one says other
   await before.promise(600);
   await before.settled(600);
   const after = await open("next boot");
-  expect(after.closed()).toBeDefined();
+  expect(verdictOn(after.facts()).why).toBeDefined();
   after.joined(heard);
   await after.settled(0);
-  expect((await open("next boot")).closed()).toBe(undefined);
+  expect(verdictOn((await open("next boot")).facts()).why).toBe(undefined);
 });
 
 test("after a reboot nothing is given away until the store was heard of", async () => {
@@ -97,9 +98,9 @@ test("after a reboot nothing is given away until the store was heard of", async 
   await before.promise(600);
   now = 5 * SECOND;
   const after = await open("next boot");
-  expect(after.closed()).toBeDefined();
+  expect(verdictOn(after.facts()).why).toBeDefined();
   after.joined(() => now);
-  expect(after.closed()).toBe(undefined);
+  expect(verdictOn(after.facts()).why).toBe(undefined);
 });
 
 test("while the store may have either promise the stricter one holds, also on disk", async () => {
@@ -117,9 +118,9 @@ test("while the store may have either promise the stricter one holds, also on di
       meanwhile,
     );
     now = (1_000 + meanwhile) * SECOND;
-    expect(fence.closed()).toBeDefined();
+    expect(verdictOn(fence.facts()).why).toBeDefined();
     await fence.settled(wanted);
     expect((await readPromises(memberFile())).fence?.seconds).toBe(wanted || undefined);
   }
-  expect(fence.closed()).toBe(undefined);
+  expect(verdictOn(fence.facts()).why).toBe(undefined);
 });

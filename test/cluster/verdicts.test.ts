@@ -4,6 +4,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { ip } from "#core/address/address.ts";
+import { type Facts, verdictOn } from "#core/holdings/verdict.ts";
 import { twinError } from "#broker/cluster/clone-check.ts";
 import { judgeRange } from "#broker/kubernetes/judge-range.ts";
 import { mac } from "#test/core/lease-fixtures.ts";
@@ -11,6 +12,8 @@ import { joinedNode } from "#test/kit/joined-node.ts";
 import { recordText } from "#test/kit/record.ts";
 import { smallCluster } from "#test/kit/small-cluster.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
+import { poolFileOf } from "#test/kit/moving-node.ts";
+import { holdingsOf } from "#state/pool-holdings.ts";
 
 /** One choice of each group. A name goes with the fields that it sets. */
 const combinations = (...groups: Record<string, object>[]) =>
@@ -44,12 +47,16 @@ test("a member of a cluster", async () => {
   )) {
     const member = { cluster: "c", node: "one", instance: "i", epoch: 1, ...facts };
     await writeFile(memberFile, JSON.stringify(member));
-    const { part, health, ledger } = await joinedNode(cluster.address, folder.path, "gke");
+    const { admission, health, ledger } = await joinedNode(cluster.address, folder.path, "gke");
+    const verdict = admission.onNode();
+    [health.notServing, health.announced] = [undefined, true];
     rows.push([
       names,
-      part.closed(mac(1)) ?? "allocates",
-      part.closed(undefined, true) === undefined ? "repeats an ADD" : "refuses a repeated ADD",
-      health.awaited() === undefined ? "ready" : "not ready",
+      admission.onNode(mac(1)).why ?? "allocates",
+      verdict.answer === "allocate" || verdict.repeatsAdd
+        ? "repeats an ADD"
+        : "refuses a repeated ADD",
+      health.notReady === undefined ? "ready" : "not ready",
       [ip("10.1.7.2"), ip("10.1.7.200")].filter((one) => ledger.isWithheld(one)),
     ]);
   }
@@ -65,9 +72,27 @@ test("a Kubernetes node", async () => {
     { "": {}, unasked: { holder: "unknown" }, shared: { holder: mac(1) } },
   ).map(([names, facts]) => {
     const sound = { lost: undefined, isConnected: true, wasConfirmed: true } as const;
-    const verdict = judgeRange({ subnet: "10.1.0.0/24", holder: "none", ...sound, ...facts });
-    const answers = { open: "allocate", closed: "renew", revoked: "refuse" };
-    return [names, answers[verdict?.state ?? "open"], verdict?.why, verdict?.next];
+    const range = judgeRange({ subnet: "10.1.0.0/24", holder: "none", ...sound, ...facts });
+    return [names, verdictOn({ range }).answer, range?.why, range?.next];
   });
   await expect(recordText({ node: rows })).toMatchFileSnapshot("verdicts-of-kubernetes.txt");
+});
+
+test("an address has its own reasons, and growth stops for a dispute but not for a removal", () => {
+  const blocks = [{ subnet: "10.1.9.0/24", gateway: ip("10.1.9.1"), draining: true }];
+  const holdings = holdingsOf({ ...poolFileOf("one", 7), blocks });
+  const codes = (facts: Facts) =>
+    [...["10.1.7.2", "10.1.9.2"].map((one) => ({ ip: ip(one), holdings })), "any", "all"].map(
+      (subject) => verdictOn(facts, subject as "any").code,
+    );
+  const withheld = [holdings.first.subnet];
+  expect(codes({})).toEqual([undefined, "draining", undefined, undefined]);
+  expect(codes({ withheld })).toEqual(["withheld", "draining", undefined, "withheld"]);
+  expect(codes({ withheld, isDrained: true })).toEqual([
+    "withheld",
+    "draining",
+    "drained",
+    "withheld",
+  ]);
+  expect(verdictOn({ isArriving: true })).toMatchObject({ answer: "renew", code: "arriving" });
 });

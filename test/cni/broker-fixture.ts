@@ -5,6 +5,7 @@ import { Ledger } from "#core/ledger/ledger.ts";
 import { nodePool } from "#core/space/pool.ts";
 import { parsePrefix } from "#core/address/prefix.ts";
 import type { Pool } from "#core/address/range.ts";
+import { verdictOn } from "#core/holdings/verdict.ts";
 import type { ReadCall } from "#broker/cni/call.ts";
 import type { ContainerLeasing } from "#broker/cni/leasing-port.ts";
 import { type Cni, type CniReply, applySpooled, createCni } from "#broker/cni/verbs.ts";
@@ -75,7 +76,13 @@ export function brokerFixture(options: FixtureOptions = {}): Fixture {
         },
       },
     ),
-    closed: () => world.closed,
+    gate: {
+      verdict: () =>
+        verdictOn({
+          conflict:
+            world.closed === undefined ? undefined : { code: "conflict", why: world.closed },
+        }),
+    },
     routeStands: (address) => Promise.resolve(!world.missingRoutes.has(address)),
   });
   const readText = (path: string): Promise<string> => {

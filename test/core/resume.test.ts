@@ -11,6 +11,7 @@ import { decideReleaseMac } from "#core/decide/vm-leases.ts";
 import { decideBind, decideDecline, offerAddress } from "#core/decide/vm.ts";
 import { Ledger } from "#core/ledger/ledger.ts";
 import { COOLING_TIME } from "#core/limits.ts";
+import { verdictOn } from "#core/holdings/verdict.ts";
 import { add, at, commit, container, mac, pool } from "./lease-fixtures.ts";
 
 const [LAST, OTHER_IP] = [ip("10.9.0.2"), ip("10.9.0.3")];
@@ -63,7 +64,10 @@ const OBSTACLES: Record<string, (ledger: Ledger) => unknown> = {
     commit(ledger, decideReleaseMac(ledger, OTHER, LATER, "vm-deleted"));
   },
   moved: (ledger) => commit(ledger, decideHandOver(ledger, LAST, LATER)),
-  "possibly another node's": (ledger) => (ledger.withheld = [singlePrefix(LAST)]),
+  "possibly another node's": (ledger) =>
+    Object.assign(ledger, {
+      verdictOn: () => verdictOn({ withheld: [singlePrefix(LAST)] }, "all"),
+    }),
   "replaced by a newer lease": (ledger) => bind(ledger, VM, OTHER_IP),
 };
 

@@ -6,6 +6,7 @@ import { Ledger } from "#core/ledger/ledger.ts";
 import type { Platform } from "#core/platforms.ts";
 import { joinCluster } from "#broker/cluster/join-cluster.ts";
 import { Health } from "#broker/telemetry/health.ts";
+import { createAdmission } from "#broker/addresses/admission.ts";
 import { loadConfig } from "#config/load.ts";
 import { systemClock } from "#service/system-clock.ts";
 import { blankPool } from "#state/pool-file.ts";
@@ -23,8 +24,9 @@ export async function joinedNode(
   platform: Platform,
   telemetry = quiet,
 ) {
-  const ledger = new Ledger();
-  const health = new Health();
+  const admission = createAdmission(() => addresses.holdings);
+  const ledger: Ledger = new Ledger(admission.onAddress);
+  const health = new Health(admission.onNode);
   const flags = { stateDir };
   const config = await loadConfig({ flags, environment: {}, readFile: () => undefined });
   const recorded = {
@@ -47,6 +49,7 @@ export async function joinedNode(
       served: { config, recorded, onChange: () => undefined },
       pool: addresses.pool,
       owner,
+      admission,
       services: { ledger, leasing: leasingOn(ledger), onCommit: () => undefined },
       ports: {
         isPresent: () => false,
@@ -66,5 +69,5 @@ export async function joinedNode(
     },
     address,
   );
-  return { part, health, ledger };
+  return { part, admission, health, ledger };
 }

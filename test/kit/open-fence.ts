@@ -3,7 +3,7 @@
 import type { SelfFence } from "#broker/cluster/self-fence.ts";
 
 export const openFence: SelfFence = {
-  closed: () => undefined,
+  facts: () => ({}),
   joined: () => undefined,
   givenUp: () => undefined,
   lost: async () => false,

@@ -7,7 +7,10 @@ import type { Gate } from "#broker/leasing/gate.ts";
 import { loadConfig } from "#config/load.ts";
 import { type ServicesOptions, createAllocators, createServices } from "#broker/start/assemble.ts";
 import { type Telemetry, createTelemetry } from "#broker/telemetry/telemetry.ts";
+import { type FactSource, createAdmission } from "#broker/addresses/admission.ts";
 import { BOOT, START, pool } from "#test/core/lease-fixtures.ts";
+import { parsePoolFile } from "#state/pool-file.ts";
+import { holdingsOf } from "#state/pool-holdings.ts";
 import { emptySpool } from "./empty-spool.ts";
 import { bootKernel } from "./fake-bridge.ts";
 import { fakeRouteTable } from "./fake-route-table.ts";
@@ -30,16 +33,26 @@ export const defaults = {
   guestIsolation: true,
 };
 
+const NO_BLOCKS = holdingsOf(
+  parsePoolFile('{"platform":"local","subnet":"10.9.0.0/24","gateway":"10.9.0.1"}', "pool.json"),
+);
+
 export type TestBroker = ReturnType<typeof servicesOn>;
 
 /** `setting` replaces what a test looks at or lets fail. Requests with a port need `guards.start()` first. */
-export function servicesOn(setting: Partial<ServicesOptions & Gate> = {}, kernel = bootKernel()) {
+export function servicesOn(
+  setting: Partial<ServicesOptions & Pick<Gate, "elsewhere"> & { facts: FactSource }> = {},
+  kernel = bootKernel(),
+) {
   const { clock = { now: () => START, boottime: () => 0 } } = setting;
   const health = new Health();
   health.notServing = undefined;
+  const admission = createAdmission(() => NO_BLOCKS);
+  if (setting.facts !== undefined) admission.listenTo(setting.facts);
   const options: ServicesOptions & Gate = {
     config: defaults,
-    closed: () => undefined,
+    admission,
+    verdict: admission.onNode,
     kernel: kernel.calls,
     nft: { list: async () => undefined, write: (text) => kernel.write(text) },
     namespaces: {

@@ -4,6 +4,7 @@ import { cp, mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { formatPrefix, parsePrefix } from "#core/address/prefix.ts";
 import { inWords } from "#core/errors.ts";
+import { verdictOn } from "#core/holdings/verdict.ts";
 import { type CloneCheckOptions, checkMachine } from "#broker/cluster/clone-check.ts";
 import { openSelfFence } from "#broker/cluster/self-fence.ts";
 import { openCentralStore } from "#cluster/open-store.ts";
@@ -60,12 +61,10 @@ export async function memberSite(address: string, config: object = CONFIG) {
       await mkdir(join(path, disk), { recursive: true });
       const memberFile = fileOf(disk);
       const further = (options.further ?? []).map(prefix);
-      let withheld: readonly string[] = [];
       const selfFence = await openSelfFence({
         clock: systemClock,
         bootId,
         memberFile,
-        withhold: (blocks) => void (withheld = blocks.map(formatPrefix)),
       });
       const machine = await checkMachine({
         node,
@@ -88,8 +87,8 @@ export async function memberSite(address: string, config: object = CONFIG) {
       );
       return {
         ...member,
-        closed: () => selfFence.closed(),
-        withheld: () => withheld,
+        closed: () => verdictOn(selfFence.facts()).why,
+        withheld: () => selfFence.facts().withheld?.map(formatPrefix),
         alerts,
         alert: () => alerts.at(-1),
         stop: () => member[Symbol.asyncDispose](),

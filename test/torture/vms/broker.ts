@@ -13,6 +13,7 @@ import { type Ip, type Mac, ipv4ToUint } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
 import { decideReboot } from "#core/decide/reboot.ts";
 import { decideAdopt } from "#core/decide/vm-leases.ts";
+import { ALLOCATE } from "#core/holdings/verdict.ts";
 import type { MemoryDisk } from "#test/kit/memory-disk.ts";
 import { defaults, servicesOn } from "#test/kit/services-on.ts";
 import type { bootKernel } from "#test/kit/fake-bridge.ts";
@@ -105,7 +106,7 @@ export async function startVmBroker(host: Host, firstTakeover = false) {
     ...services,
     guards: { ...guards, onUnleased: (handler) => void (leaseStatic = handler) },
     pool,
-    gate: { closed: () => undefined },
+    gate: { verdict: () => ALLOCATE },
     kernel: kernel.calls,
     gatewayOf: (ip) => ip,
     seconds: () => defaults.dhcpLeaseSeconds,
