@@ -31,6 +31,8 @@ export interface NodeNetwork extends BridgeBlocks {
   readonly isPrimaryNextHop?: boolean;
   /** The ranges of the cluster's other nodes. */
   readonly clusterCidrs?: readonly Prefix[];
+  /** The source prefixes of VMs. */
+  readonly sourceCidrs?: readonly Prefix[];
   readonly masquerade: boolean;
   readonly noMasqueradeCidrs: readonly Prefix[];
   readonly dropCidrs: readonly Prefix[];
@@ -80,11 +82,11 @@ export const FORWARDING_KEY = "net/ipv4/ip_forward";
 const NEIGHBOUR_THRESHOLDS = [8_192, 65_536, 131_072] as const;
 
 export function desiredNode(network: NodeNetwork): DesiredNode {
-  const { bridge, gateway, mtu } = network;
+  const { bridge, gateway, mtu, sourceCidrs = [] } = network;
   return {
     bridge: { name: bridge, mac: bridgeMac(gateway), mtu },
     gateways: blocksOf(network).map(gatewayIn),
-    subnets: ofIpv4(blocksOf(network).map(({ subnet }) => subnet)),
+    subnets: ofIpv4(blocksOf(network).map(({ subnet }) => subnet)).concat(sourceCidrs),
     bareNics: network.secondaryNics,
     bridgeSysctls: bridgeSysctlsOf(bridge),
     sysctls: sysctlsOf(network),
@@ -258,7 +260,9 @@ export const isWildcard = (nic: string): boolean => nic.endsWith("+");
 /** The node's own addresses, where traffic from the bridge to them is to be dropped. */
 export const internalRanges = (network: NodeNetwork): readonly Prefix[] =>
   network.dropInternalAccess
-    ? blocksOf(network).flatMap(({ subnet, ips }) => (ips === undefined ? [subnet] : coverOf(ips)))
+    ? blocksOf(network)
+        .flatMap(({ subnet, ips }) => (ips === undefined ? [subnet] : coverOf(ips)))
+        .concat(network.sourceCidrs ?? [])
     : [];
 
 function postroutingRules(network: NodeNetwork): readonly string[] {

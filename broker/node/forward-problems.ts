@@ -57,6 +57,9 @@ export function dnatProblems(
   const affects = (line: string): boolean => {
     const target = parseIp(/ -j DNAT --to-destination ([\d.]+)/.exec(line)?.[1] ?? "");
     if (target === undefined || /^-A (CNI-DN-|OUTPUT )/.test(line)) return false;
+    // The recipe of docs/packets.md masquerades too.
+    const masquerade = ` -d ${target}/32 -m conntrack --ctstate DNAT -j MASQUERADE`;
+    if (rules.tables.nat.some((other) => other.endsWith(masquerade))) return false;
     const inputLink = /(?<!!) (?:-i |iifname ")([^\s"]+)/.exec(line)?.[1] ?? bridge.name;
     return inputLink === bridge.name && subnets.some((subnet) => containsIp(subnet, target));
   };

@@ -8,11 +8,14 @@ import { openPeerRoutePort } from "#broker/linux/peer-routes.ts";
 import type { PeerRoutePort } from "#broker/peers/peer-routes.ts";
 import { type PeerRoute, routeText } from "#core/cluster/peer-routes.ts";
 import { openRouteTable } from "#broker/linux/route-table.ts";
+import { openSourceRoutes } from "#broker/linux/source-routes.ts";
 import { openUplinkRoutes } from "#broker/linux/uplink-routes.ts";
 import type { NodeNetwork } from "#broker/node/desired.ts";
 import type { NodePorts } from "#broker/node/machine.ts";
 import { type Extent, planNodeTeardown, teardownNode } from "#broker/node/teardown.ts";
 import { type UplinkPort, describeUplinkChange, uplinkRemovals } from "#broker/node/uplinks.ts";
+import { formatPrefix } from "#core/address/prefix.ts";
+import type { SourceRoute, SourceRoutePort } from "#core/bridge/source-routes.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { RouteTable } from "#core/ports.ts";
 import type { PoolFile } from "#state/pool-file.ts";
@@ -26,7 +29,10 @@ export function planNodeRemoval(
   pool: PoolFile,
   extent?: Extent,
 ): Promise<readonly string[]> {
-  return withNode(config, pool, async ({ network, ports, routes, uplinks, peers }) => [
+  return withNode(config, pool, async ({ network, ports, routes, uplinks, peers, sources }) => [
+    ...(await sourceRemovals(sources, extent)).map(
+      ({ destination, gateway }) => `delete the route ${formatPrefix(destination)} via ${gateway}`,
+    ),
     ...(await peerRemovals(peers)).map((route) => `delete the route ${routeText(route)}`),
     ...uplinkRemovals(await uplinks.observe()).map(describeUplinkChange),
     ...(await planNodeTeardown(network, ports, routes, extent)),
@@ -35,10 +41,12 @@ export function planNodeRemoval(
 
 /** Removes them. Throws a BrokerError that names what could not be removed; running it again goes on from there. */
 export async function removeNode(config: Config, pool: PoolFile, extent?: Extent): Promise<void> {
-  const told = await withNode(config, pool, async ({ network, ports, routes, uplinks, peers }) => {
+  const told = await withNode(config, pool, async (node) => {
+    const { network, ports, routes, uplinks, peers, sources } = node;
     const refusals = [
       ...(await peers.apply({ set: [], remove: await peerRemovals(peers) })),
       ...(await peers.proxy([], [])),
+      await sources.apply({ add: [], remove: await sourceRemovals(sources, extent) }),
       ...(await peers.announce([])),
     ];
     const removals = uplinkRemovals(await uplinks.observe());
@@ -58,7 +66,13 @@ export async function removeNode(config: Config, pool: PoolFile, extent?: Extent
 const peerRemovals = async (peers: PeerRoutePort): Promise<readonly PeerRoute[]> =>
   (await peers.observe()).ours;
 
+const sourceRemovals = async (
+  port: SourceRoutePort,
+  extent?: Extent,
+): Promise<readonly SourceRoute[]> => (extent === "rules" ? [] : (await port.observe()).ours);
+
 interface Node {
+  readonly sources: SourceRoutePort;
   readonly peers: PeerRoutePort;
   readonly network: NodeNetwork;
   readonly ports: NodePorts;
@@ -80,6 +94,7 @@ async function withNode<Outcome>(
     ports: openNodePorts(netlink, config.nodeMemoryPath),
     routes: openRouteTable({ netlink, bridge: config.bridge }),
     uplinks: openUplinkRoutes(netlink),
+    sources: openSourceRoutes(netlink, config.bridge),
     peers: openPeerRoutePort(netlink, config.bridge),
   });
 }

@@ -1,6 +1,8 @@
 // Sets up the node's network: bridge, firewall, uplinks, routes to other nodes, and the guards of the ports.
 
+import { parsePrefix } from "#core/address/prefix.ts";
 import { decideAdopt } from "#core/decide/vm-leases.ts";
+import { concernsVmRecord } from "#core/ledger/record.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { type BridgeHoldersTask, createBridgeHolders } from "#broker/holders/bridge-holders.ts";
 import { interfaceIndex } from "#broker/linux/libc.ts";
@@ -42,12 +44,15 @@ export async function setUpNetwork(host: Host): Promise<Network> {
   };
   const poolFile = await withNicNames(host.recorded, nics.byMac);
   const peerRoutes = await wirePeerRoutes(host);
+  const sourceCidrs = (): string[] =>
+    [...new Set([...services.ledger.vms.all()].flatMap(({ sources }) => sources))].toSorted();
   const keeper = createNodeKeeper({
     async network() {
       const file = await withNicNames(served.recorded, nics.byMac);
       return {
         ...nodeNetworkOf(file, served.config, await mtu.look(file), peerRoutes.ranges()),
         peerNics: peerRoutes.nics(),
+        sourceCidrs: sourceCidrs().flatMap((text) => parsePrefix(text) ?? []),
         isPrimaryNextHop: config.store !== undefined,
       };
     },
@@ -57,6 +62,12 @@ export async function setUpNetwork(host: Host): Promise<Network> {
   });
   await keeper.apply();
   peerRoutes.onRanges(() => keeper.touch());
+  let applied = sourceCidrs().join();
+  services.onCommit((changes) => {
+    if (!changes.some(concernsVmRecord) || sourceCidrs().join() === applied) return;
+    applied = sourceCidrs().join();
+    keeper.touch();
+  });
   const uplinks = createUplinks({ ...host, now, port: openUplinkRoutes(netlink), nics });
   served.onChange(() => {
     for (const task of [keeper, uplinks, services.guards]) task?.touch();

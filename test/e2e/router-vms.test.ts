@@ -139,7 +139,7 @@ test.concurrent("source prefixes are routed both ways, and the operator's routes
   await waitFor(async () => (await routes()) === "", { what: "the routes to go" });
 });
 
-test.concurrent("strict isolation covers source prefixes", async () => {
+test.concurrent("strict isolation covers source prefixes, and teardown removes their routes", async () => {
   await using node = await start("strict", 0);
   const [a, b] = [await bootVm(node, 11), await bootVm(node, 12)];
   for (const [number, vm] of [a, b].entries()) {
@@ -148,4 +148,9 @@ test.concurrent("strict isolation covers source prefixes", async () => {
     await reaches(node, `10.244.${number}.1`);
   }
   expect(await answers(a, "-I", "10.244.0.1", "10.244.1.1")).toBe(false);
+  // The operator's address keeps the bridge and its routes alive.
+  await sh(node, "ip address add 10.95.0.1/24 dev cni0");
+  await node.broker.stop();
+  await cli(node, "teardown --yes --force");
+  expect(await sh(node, "ip route show root 10.244.0.0/16")).toBe("");
 });

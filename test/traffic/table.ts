@@ -38,6 +38,7 @@ export const TAP: End = {
   kind: "tap",
   address: "10.88.0.11",
   record: "floating",
+  further: { kind: "prefix", address: "10.77.0.1" },
   sends: true,
 };
 /** Its tap keeps the kernel's default MTU, as after `ip tuntap add`. */
