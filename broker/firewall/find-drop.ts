@@ -3,13 +3,15 @@
 import { type Condition, type Packet, holds } from "./packet.ts";
 
 export type Verdict =
-  | { readonly kind: "accept" | "drop" | "return" }
+  | { readonly kind: "accept" | "drop" | "return" | "notrack" }
   | { readonly kind: "jump" | "goto"; readonly chain: string };
 export interface Rule {
   readonly conditions: readonly Condition[];
   readonly verdict: Verdict;
   /** As the firewall's own program words it. */
   readonly text: string;
+  /** Its number in an iptables chain, or its nftables handle. */
+  readonly place: number;
 }
 export interface Chain {
   readonly rules: readonly Rule[];
@@ -36,6 +38,8 @@ export interface Drop {
   /** The chain that the rule is in. */
   readonly chain: string;
   readonly rule: string;
+  /** The place of the rule. Absent for a policy. */
+  readonly place?: number;
 }
 
 /** How a walk through a chain may end. What a rule does whose conditions we do not know counts as possible. */
@@ -43,7 +47,7 @@ interface Walk {
   readonly accepted: boolean;
   /** It goes on behind the chain. */
   readonly passed: boolean;
-  readonly drop?: Pick<Drop, "chain" | "rule">;
+  readonly drop?: Pick<Drop, "chain" | "rule" | "place">;
 }
 
 /**
@@ -77,11 +81,27 @@ export function findDrop(
   return lost ? possible : undefined;
 }
 
+/** The tables in which NOTRACK rules, and nothing else, drop. {@link findDrop} then finds those. */
+export function withNotrackAsDrop(tables: readonly FilterTable[]): readonly FilterTable[] {
+  const swap = (rule: Rule): Rule =>
+    rule.verdict.kind === "notrack" || rule.verdict.kind === "drop"
+      ? { ...rule, verdict: { kind: rule.verdict.kind === "drop" ? "accept" : "drop" } }
+      : rule;
+  const convert = ({ rules, base }: Chain): Chain => ({
+    rules: rules.map(swap),
+    ...(base && { base: { ...base, policy: "accept" } }),
+  });
+  return tables.map((table) => ({
+    ...table,
+    chains: new Map([...table.chains].map(([name, chain]) => [name, convert(chain)])),
+  }));
+}
+
 function walk(table: FilterTable, name: string, packet: Packet, lost: boolean): Walk {
   let [accepted, passed] = [false, false];
   let drop: Walk["drop"];
   const end = (): Walk => ({ accepted, passed, ...(drop === undefined ? {} : { drop }) });
-  for (const { conditions, verdict, text } of table.chains.get(name)?.rules ?? []) {
+  for (const { conditions, verdict, text, place } of table.chains.get(name)?.rules ?? []) {
     const certain = holds(conditions, packet);
     if (certain === false) continue;
     switch (verdict.kind) {
@@ -89,8 +109,10 @@ function walk(table: FilterTable, name: string, packet: Packet, lost: boolean): 
         accepted ||= certain === true || !lost;
         break;
       case "drop":
-        drop = { chain: name, rule: text };
+        drop = { chain: name, rule: text, place };
         break;
+      case "notrack":
+        continue;
       case "return":
         passed = true;
         break;

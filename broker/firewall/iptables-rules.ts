@@ -45,10 +45,13 @@ export function iptablesRules(
       } as const;
       if (chain !== "") chains.set(chain, { rules: [], ...(policy === "-" ? {} : { base }) });
     }
+    const counts = new Map<string, number>();
     for (const line of lines) {
       const [, chain = "", text = ""] = /^-A (\S+) (.*)$/.exec(line) ?? [];
       const rule = ruleOf(text, (target) => chains.has(target));
-      if (rule !== undefined) chains.get(chain)?.rules.push(rule);
+      const place = (counts.get(chain) ?? 0) + 1;
+      counts.set(chain, place);
+      if (rule !== undefined) chains.get(chain)?.rules.push({ ...rule, place });
     }
     return [{ program, name, chains }];
   });
@@ -62,14 +65,17 @@ export function linesOf(saved: string, table: string): readonly string[] {
 }
 
 /** Undefined for a rule that lets the packet go on, as LOG does. */
-function ruleOf(text: string, isChain: (target: string) => boolean): Rule | undefined {
+function ruleOf(
+  text: string,
+  isChain: (target: string) => boolean,
+): Omit<Rule, "place"> | undefined {
   const words = text.match(/"(?:\\.|[^"\\])*"|\S+/g) ?? [];
   const conditions: Condition[] = [];
   let negated = false;
   for (let at = 0; at < words.length; at++) {
     const [word = "", next = ""] = words.slice(at, at + 2);
     if (word === "-j" || word === "-g") {
-      const verdict = verdictOf(word, next, isChain);
+      const verdict = verdictOf(word, text.includes(" --notrack") ? "NOTRACK" : next, isChain);
       return verdict && { conditions, verdict, text };
     }
     if (word === "!") {
@@ -99,6 +105,7 @@ function verdictOf(
 ): Verdict | undefined {
   if (POD_POLICY.test(target)) return undefined;
   if (isChain(target)) return { kind: word === "-j" ? "jump" : "goto", chain: target };
+  if (target === "NOTRACK") return { kind: "notrack" };
   if (target === "ACCEPT") return { kind: "accept" };
   if (target === "DROP" || target === "REJECT") return { kind: "drop" };
   return target === "RETURN" ? { kind: "return" } : undefined;

@@ -28,7 +28,7 @@ const fields: Readonly<Record<string, Field>> = {
   "ip daddr": "destination",
 };
 /** Statements that let the packet go on, whatever they do beside that. */
-const neutral = ["counter", "log", "mangle", "notrack", "flow", "set", "map"];
+const neutral = ["counter", "log", "mangle", "flow", "set", "map"];
 
 /** Tables that IPv4 packets pass, less those that iptables shows better (`skipped`, of family ip). */
 export function nftRules(listing: string, skipped: readonly string[]): readonly FilterTable[] {
@@ -68,12 +68,13 @@ type Named = (name: string) => readonly unknown[] | undefined;
 /** Several where a map tells what becomes of which packet. A rule's text is where its words are found: its handle. */
 function rulesOf({ expr, handle }: Json, named: Named): readonly Rule[] {
   const text = `# handle ${String(handle)}`;
+  const place = Number(handle);
   const conditions: Condition[] = [];
   const rules: Rule[] = [];
   for (const statement of listOf(expr).filter(isObject)) {
     const [kind = ""] = Object.keys(statement);
     const verdict = verdictOf(statement);
-    if (verdict !== undefined) rules.push({ conditions: [...conditions], verdict, text });
+    if (verdict !== undefined) rules.push({ conditions: [...conditions], verdict, text, place });
     else if (kind === "match") {
       const { op, left, right } = objectAt(statement, "match");
       const negated = op === "!=";
@@ -85,7 +86,7 @@ function rulesOf({ expr, handle }: Json, named: Named): readonly Rule[] {
         const [value, outcome] = listOf(pair);
         const mapped = isObject(outcome) ? verdictOf(outcome) : undefined;
         const all = [...conditions, ...conditionsOf(key, value, false, named)];
-        if (mapped !== undefined) rules.push({ conditions: all, verdict: mapped, text });
+        if (mapped !== undefined) rules.push({ conditions: all, verdict: mapped, text, place });
       }
     } else if (!neutral.includes(kind)) conditions.push(undefined);
   }
@@ -95,6 +96,7 @@ function rulesOf({ expr, handle }: Json, named: Named): readonly Rule[] {
 function verdictOf(statement: Json): Verdict | undefined {
   if ("accept" in statement) return { kind: "accept" };
   if ("drop" in statement || "reject" in statement) return { kind: "drop" };
+  if ("notrack" in statement) return { kind: "notrack" };
   if ("return" in statement) return { kind: "return" };
   for (const kind of ["jump", "goto"] as const)
     if (kind in statement) return { kind, chain: String(objectAt(statement, kind)["target"]) };

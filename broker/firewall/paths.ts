@@ -1,6 +1,8 @@
 // The packets that guests live by, and how a firewall that drops one is told to let it pass.
 
-import type { Ip } from "#core/address/address.ts";
+import { type Ip, ip } from "#core/address/address.ts";
+import type { Remedy } from "#core/problems/row.ts";
+import { remedyOf } from "#core/problems/table.ts";
 import type { Drop } from "./find-drop.ts";
 import type { Packet } from "./packet.ts";
 
@@ -19,6 +21,8 @@ export interface Blocked {
 
 /** An address that is nobody's neighbour. */
 const FAR_AWAY = "8.8.8.8";
+/** Stands for any other host where the kernel is asked. It is reserved for documentation (RFC 5737), so no host has it. */
+export const OUTSIDE = ip("203.0.113.213");
 const fresh = { out: "", family: "ip", state: "new", status: "none", mark: "0" } as const;
 
 export const dhcpRequest = (bridge: string): Path => ({
@@ -35,6 +39,25 @@ export const dhcpRequest = (bridge: string): Path => ({
     sourcePort: "68",
     destinationPort: "67",
     cast: "broadcast",
+  },
+});
+
+/** `exit` is empty for a server on the node. */
+export const dnsQuery = (bridge: string, guest: Ip, server: Ip, exit: string): Path => ({
+  kind: "outbound",
+  what: `DNS queries to ${server}`,
+  bridge,
+  hooks: ["prerouting", exit === "" ? "input" : "forward"],
+  packet: {
+    ...fresh,
+    in: bridge,
+    out: exit,
+    protocol: "udp",
+    source: guest,
+    destination: server,
+    sourcePort: "40000",
+    destinationPort: "53",
+    cast: exit === "" ? "local" : "unicast",
   },
 });
 
@@ -89,32 +112,60 @@ export function describeDrop({ table, hook, base, chain, rule }: Drop): string {
   return `hook ${hook}, table ${where}, chain ${chains}: ${rule}`;
 }
 
-/** A command that lets the packets pass. We never run it: whoever set the firewall up decides. */
-export function remedyFor({ path: { kind, bridge }, drop: { table, base } }: Blocked): string {
+/** Lets the packets pass, and leaves the operator's other rules in force. We never run it. */
+export function remedyFor({ path: { kind, bridge }, drop }: Blocked): Remedy {
+  const { table, base, chain, place } = drop;
   if (table.name === "inet firewalld") {
-    const trust = `firewall-cmd --permanent --zone=trusted --add-interface=${bridge}; firewall-cmd --reload`;
-    return kind === "inbound"
-      ? `${trust}; then a policy from the outer zone to that one with target ACCEPT (firewalld.policies(5))`
-      : trust;
+    if (kind === "inbound") return remedyOf("other firewalls/firewalld-inbound", { bridge });
+    const hasZone = table.chains.has("filter_IN_cocoon-net");
+    return remedyOf(hasZone ? "other firewalls/firewalld-zone" : "other firewalls/firewalld", {
+      bridge,
+    });
   }
-  if (table.chains.has("ufw-before-input"))
-    return {
-      dhcp: `ufw allow in on ${bridge} to any port 67 proto udp`,
-      outbound: `ufw route allow in on ${bridge}`,
-      inbound: `ufw route allow out on ${bridge}`,
+  // ufw appends these to the operator's rules.
+  if (
+    table.chains.has("ufw-before-input") &&
+    (place === undefined || /^ufw-(?!user)/.test(chain))
+  ) {
+    const words = {
+      dhcp: ["allow", "in", "on", bridge, "to", "any", "port", "67", "proto", "udp"],
+      outbound: ["route", "allow", "in", "on", bridge],
+      inbound: ["route", "allow", "out", "on", bridge],
     }[kind];
+    return remedyOf("other firewalls/ufw", { words });
+  }
+  const isLast =
+    place === undefined ||
+    (chain === base && table.chains.get(chain)?.rules.at(-1)?.place === place);
+  if (!isLast && kind !== "dhcp") return remedyOf("other firewalls/rule");
+  return remedyOf("other firewalls/accept", { command: acceptCommand(kind, bridge, drop) });
+}
+
+/** The new rule stands right before the rule that drops, or at the end of a chain whose policy drops. */
+function acceptCommand(
+  kind: Path["kind"],
+  bridge: string,
+  { table, chain, place }: Drop,
+): readonly string[] {
   if (table.program === "nft") {
-    const match = {
-      dhcp: `iifname "${bridge}" udp dport 67`,
-      outbound: `iifname "${bridge}"`,
-      inbound: `oifname "${bridge}"`,
-    }[kind];
-    return `nft 'insert rule ${table.name} ${base} ${match} accept', and the same where that table is loaded from`;
+    const where = `rule ${table.name} ${chain}`;
+    const match = `${kind === "inbound" ? "oifname" : "iifname"} "${bridge}"${kind === "dhcp" ? " udp dport 67" : ""}`;
+    return [
+      "nft",
+      `${place === undefined ? `add ${where}` : `insert ${where} position ${place}`} ${match} accept`,
+    ];
   }
-  const match = {
-    dhcp: `-i ${bridge} -p udp --dport 67`,
-    outbound: `-i ${bridge}`,
-    inbound: `-o ${bridge}`,
-  }[kind];
-  return `${table.program} -t ${table.name} -I ${base} ${match} -j ACCEPT, and the same where the rules are loaded from`;
+  const where = place === undefined ? ["-A", chain] : ["-I", chain, String(place)];
+  const port = kind === "dhcp" ? ["-p", "udp", "--dport", "67"] : [];
+  return [
+    table.program,
+    "-t",
+    table.name,
+    ...where,
+    kind === "inbound" ? "-o" : "-i",
+    bridge,
+    ...port,
+    "-j",
+    "ACCEPT",
+  ];
 }

@@ -16,6 +16,7 @@ import { type Task, runTasks } from "#broker/task.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
 import { FloodCounts } from "./flood-counts.ts";
+import { DetachedContainers } from "./detached-containers.ts";
 import { Grants } from "./grants.ts";
 import { guardReports } from "./guard-reports.ts";
 import { GuardTables } from "./guard-tables.ts";
@@ -122,6 +123,7 @@ export function createGuards(options: GuardsOptions): Guards {
   }
   const nameOf = (port: number): string | undefined => links.get(port)?.name;
   const problems = new PortProblems({ bridge, now, emit });
+  const containers = new DetachedContainers(bridge);
   const ports: PortGuards = new PortGuards({
     bridge,
     tables,
@@ -129,7 +131,10 @@ export function createGuards(options: GuardsOptions): Guards {
     isolation: config.guestIsolation,
     plainPortsOpen: config.plainPortsOpen === true,
     exemptsPods,
-    detached: (port, mac) => problems.detached(port, mac),
+    detached(port, mac) {
+      problems.detached(port, mac);
+      containers.check(port).catch(trouble);
+    },
     trouble,
   });
   const requests = new RequestPorts(kernel.logs?.requests);
@@ -175,7 +180,7 @@ export function createGuards(options: GuardsOptions): Guards {
     },
   });
   health.warn("dropped frames", () => problems.drops());
-  health.warn("detached ports", () => problems.detachedPorts());
+  health.warn("detached ports", () => [...problems.detachedPorts(), ...containers.reports()]);
   const checksSources = (): boolean => macCheck && tables.inForce(SOURCE_TABLE);
 
   function portOf(mac: Mac): string | undefined {

@@ -7,6 +7,7 @@ import type { Task } from "#broker/task.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
 import type { ReportTrouble } from "#broker/problems.ts";
+import { problemOf } from "#core/problems/table.ts";
 import { SECOND } from "#core/time.ts";
 
 const PERIOD = 5 * SECOND;
@@ -57,12 +58,13 @@ export function createLostRequests(options: LostRequestsOptions, timer?: Timer):
     const cause =
       blocked === undefined
         ? "no firewall rule that drops them was found"
-        : `dropped in ${describeDrop(blocked.drop)}; to let them pass: ${remedyFor(blocked)}`;
-    const message = `DHCP requests reach ${bridge} and not the broker: ${cause}`;
+        : `are dropped in ${describeDrop(blocked.drop)}`;
+    const message = `they reach ${bridge}, and ${cause}`;
     if (message === told) return;
     told = message;
-    health.warn(ABOUT, message);
-    log.warn(message);
+    const report = { ...problemOf(ABOUT, { why: message }), ...(blocked && remedyFor(blocked)) };
+    health.warn(ABOUT, report);
+    log.warn(`${report.what}: ${message}; ${report.next}`);
   }
 
   return createKeeper(

@@ -1,9 +1,14 @@
 // The rules of every firewall on this host, and which of them keeps a packet from passing. Nothing is changed.
 
-import { type Drop, type FilterTable, findDrop } from "#broker/firewall/find-drop.ts";
+import {
+  type Drop,
+  type FilterTable,
+  findDrop,
+  withNotrackAsDrop,
+} from "#broker/firewall/find-drop.ts";
 import { iptablesRules } from "#broker/firewall/iptables-rules.ts";
 import { nftRules } from "#broker/firewall/nft-rules.ts";
-import type { Blocked, Path } from "#broker/firewall/paths.ts";
+import { type Blocked, type Path, describeDrop } from "#broker/firewall/paths.ts";
 import { runCommand } from "./command.ts";
 import { savedRules, unlessNoNftables, unlessNotInstalled } from "./firewall.ts";
 
@@ -11,8 +16,34 @@ import { savedRules, unlessNoNftables, unlessNotInstalled } from "./firewall.ts"
 export async function blockedPaths(
   paths: readonly Path[],
   lost = false,
+  which: "all" | "legacy" = "all",
 ): Promise<readonly Blocked[]> {
-  const tables = await readTables();
+  const tables =
+    which === "all"
+      ? await readTables()
+      : iptablesRules(await savedRules("legacy"), "iptables-legacy");
+  return blockedIn(tables, paths, lost);
+}
+
+/** Each list holds the same paths for another guest. A rule that confines only some guests is not returned. */
+export async function blockedForAll(
+  guests: readonly (readonly Path[])[],
+  by: "drop" | "notrack" = "drop",
+): Promise<readonly Blocked[]> {
+  const tables = by === "drop" ? await readTables() : withNotrackAsDrop(await readTables());
+  const found = (await Promise.all(guests.map((paths) => blockedIn(tables, paths, false)))).flat();
+  // One of the guests may meet a rule of its own first.
+  return [...Map.groupBy(found, ({ path }) => path.what).values()]
+    .filter((drops) => drops.length === guests.length)
+    .flatMap((drops) => [...Map.groupBy(drops, ({ drop }) => describeDrop(drop)).values()])
+    .flatMap((same) => (same.length > guests.length / 2 ? same.slice(0, 1) : []));
+}
+
+async function blockedIn(
+  tables: readonly FilterTable[],
+  paths: readonly Path[],
+  lost: boolean,
+): Promise<readonly Blocked[]> {
   const blocked: Blocked[] = [];
   for (const path of paths) {
     const drop = findDrop(tables, path, lost);

@@ -11,39 +11,64 @@ import {
 import { OWN_CHAINS } from "#broker/linux/firewall.ts";
 import { openLinks } from "#broker/linux/links.ts";
 import { openNetlink } from "#broker/linux/netlink/netlink.ts";
-import { blockedPaths } from "#broker/linux/packet-filters.ts";
+import { blockedForAll } from "#broker/linux/packet-filters.ts";
 import { openRouting } from "#broker/linux/routing.ts";
-import { exitNics } from "#broker/node/exits.ts";
+import { exitNics, someGuest } from "#broker/node/exits.ts";
+import { blocksOf } from "#broker/setup/node-pool.ts";
+import { type Ip, ipFromNumber } from "#core/address/address.ts";
+import { prefixLast } from "#core/address/prefix.ts";
+import type { Remedy } from "#core/problems/row.ts";
+import { remedyOf } from "#core/problems/table.ts";
+import type { PoolFile } from "#state/pool-file.ts";
 
 export interface FirewallDrop {
   readonly kind: "dhcp" | "outbound" | "inbound";
   readonly what: string;
   /** Hook, table, chain and rule. */
   readonly where: string;
-  readonly remedy: string;
+  readonly remedy: Remedy;
+}
+
+/** The first, a middle and the last address of the pool. A rule that drops all three is taken for a rule on every guest. */
+export function sampleGuests(pool: PoolFile): readonly [Ip, ...Ip[]] {
+  const [{ subnet, gateway }] = blocksOf(pool);
+  const { ips = [] } = pool;
+  const listed = [ips[ips.length >> 1], ips.at(-1)].filter((ip) => ip !== undefined);
+  if (ips[0] !== undefined && ips.length > 1) return [ips[0], ...listed];
+  const last = prefixLast(subnet) - 1n;
+  const others = [(subnet.base + last) / 2n, last].map((value) =>
+    ipFromNumber(subnet.family, value),
+  );
+  return [someGuest({ subnet, gateway }), ...others.filter((ip) => ip !== gateway)];
 }
 
 /** Without `node` only DHCP is looked at. What our own rules drop is wanted. Answers in words where rules cannot be read. */
 export async function firewallDrops(
   bridge: string,
-  node: ForwardingNode | undefined,
+  node: (Omit<ForwardingNode, "guest"> & { readonly guests: readonly [Ip, ...Ip[]] }) | undefined,
 ): Promise<readonly FirewallDrop[] | string> {
   try {
-    const forwarded =
-      node === undefined ? [] : forwardedPaths(bridge, await withExits(bridge, node));
-    const blocked = await blockedPaths([dhcpRequest(bridge), ...forwarded]);
+    const exits = node && (await withExits(bridge, { ...node, guest: node.guests[0] }));
+    const forwarded = (exits &&
+      node.guests.map((guest) => forwardedPaths(bridge, { ...exits, guest }))) ?? [[]];
+    const blocked = await blockedForAll(forwarded.map((paths) => [dhcpRequest(bridge), ...paths]));
+    const offered = new Set<string>();
     return blocked
       .filter(({ drop }) => !drop.chain.startsWith(OWN_CHAINS))
       .map((one) => {
         const { kind, what } = one.path;
-        return { kind, what, where: describeDrop(one.drop), remedy: remedyFor(one) };
+        const own = remedyFor(one);
+        // firewalld's commands fail when they are run twice.
+        const remedy = offered.has(own.next) ? remedyOf("other firewalls/same") : own;
+        offered.add(own.next);
+        return { kind, what, where: describeDrop(one.drop), remedy };
       });
   } catch (thrown) {
     return toBrokerError(thrown).message;
   }
 }
 
-async function withExits(bridge: string, node: ForwardingNode): Promise<ForwardingNode> {
+export async function withExits(bridge: string, node: ForwardingNode): Promise<ForwardingNode> {
   await using netlink = openNetlink();
   const links = await openLinks(netlink).observe();
   const sender = { bridge, guest: node.guest };

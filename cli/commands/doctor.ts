@@ -11,13 +11,26 @@ import { findingsInWords, summaryOf } from "#cli/doctor/findings-text.ts";
 import { pathsInWords } from "#cli/doctor/paths-text.ts";
 import { outputOption, showAnswer } from "#cli/output.ts";
 import { addSettings } from "#cli/setting-options.ts";
+import { BrokerError } from "#core/errors.ts";
+import { subjectOf } from "./why.ts";
 import type { Finding } from "#core/problems/finding.ts";
+
+const MAX_WATCH_SECONDS = 60;
 
 export function doctorCommand(context: Context): Command {
   const command = new Command("doctor")
     .description("check the machine, the broker and the cloud, and give a remedy for each fault")
+    .argument(
+      "[subject]",
+      "with --traffic, test this running VM or pod: its address, MAC, name or port",
+    )
     .addOption(new Option("--no-cloud", "do not query the cloud"))
-    .addOption(new Option("--traffic", "send packets between a temporary pod and VMs instead"))
+    .addOption(
+      new Option(
+        "--traffic",
+        "send packets instead: the subject's, or those of a temporary pod and VMs",
+      ),
+    )
     .addOption(
       new Option("--cluster", "with --traffic, also ping the other nodes' gateways").implies({
         traffic: true,
@@ -28,20 +41,24 @@ export function doctorCommand(context: Context): Command {
         traffic: true,
       }),
     )
+    .addOption(
+      new Option("--watch <seconds>", "with a subject, summarise its own packets instead")
+        .implies({ traffic: true })
+        .conflicts(["to", "cluster"]),
+    )
     .addOption(outputOption());
   addSettings(command, "doctor").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net doctor\n  cocoon-net doctor --no-cloud\n  cocoon-net doctor --traffic\n  cocoon-net doctor --platform gke --subnet 172.20.100.0/24\n  cocoon-net doctor --output json | jq '.[] | select(.state != \"ok\")'\n\nOn a node without a pool, name --platform and --subnet to see what would stop init.\nExits with 7 if there is a problem, and with 0 if there are only warnings.",
+    "\nExamples:\n  cocoon-net doctor\n  cocoon-net doctor --no-cloud\n  cocoon-net doctor --traffic\n  cocoon-net doctor --traffic db-0 --to 192.0.2.10:443\n  cocoon-net doctor --traffic db-0 --watch 10\n  cocoon-net doctor --platform gke --subnet 172.20.100.0/24\n  cocoon-net doctor --output json | jq '.[] | select(.state != \"ok\")'\n\nOn a node without a pool, name --platform and --subnet to see what would stop init.\nExits with 7 if there is a problem, and with 0 if there are only warnings.",
   );
-  return command.action(async () => {
+  return command.action(async (subject: string | undefined) => {
     const unknownKeys: Finding[] = [];
     const config = await context.config(command, (error) =>
       unknownKeys.push(findingOfProblem(configProblem(error))),
     );
-    const { traffic, to }: { traffic?: true; to?: string } = command.opts();
-    if (traffic === true) {
+    if (command.opts()["traffic"] === true || subject !== undefined) {
       for (const { detail } of unknownKeys) context.terminal.err(`warning: ${detail}\n`);
-      return testTraffic(context, command, config, to);
+      return testTraffic(context, command, config, subject);
     }
     const { checkNode } = await import("#cli/doctor/check-node.ts");
     const { cloud }: { cloud: boolean } = command.opts();
@@ -67,17 +84,35 @@ async function testTraffic(
   context: Context,
   command: Command,
   config: Config,
-  to: string | undefined,
+  text: string | undefined,
 ): Promise<void> {
-  const { checkTraffic } = await import("#cli/doctor/traffic/check-traffic.ts");
-  const others = command.opts()["cluster"] === true ? await readOthers(context, config) : undefined;
+  const { to, cluster, watch }: { to?: string; cluster?: true; watch?: string } = command.opts();
+  const refuse = (message: string) =>
+    new BrokerError("invalid-request", message, { hint: "cocoon-net doctor --help" });
+  if (text === undefined && watch !== undefined) throw refuse("--watch needs a VM or pod to watch");
+  if (text !== undefined && cluster === true)
+    throw refuse("--cluster tests temporary guests, and takes no subject");
+  const seconds = watch === undefined ? undefined : Number(watch);
+  if (seconds !== undefined && !(seconds > 0 && seconds <= MAX_WATCH_SECONDS))
+    throw refuse(`--watch ${watch}: give a number of seconds up to ${MAX_WATCH_SECONDS}`);
+  const subject = text === undefined ? undefined : subjectOf(text);
+  const others = cluster === true ? await readOthers(context, config) : undefined;
   // The test takes seconds. A signal waits for its end, so that the probes release their addresses.
-  const interrupted = context.interrupted();
-  const findings = await context.terminal.progress("sending packets", () =>
-    checkTraffic(config, context.client(config), to, others),
+  const signal = context.interrupted();
+  const client = context.client(config);
+  const findings = await context.terminal.progress(
+    watch === undefined ? "sending packets" : "watching packets",
+    async () => {
+      if (subject === undefined) {
+        const { checkTraffic } = await import("#cli/doctor/traffic/check-traffic.ts");
+        return checkTraffic(config, client, to, others);
+      }
+      const { checkSubject } = await import("#cli/doctor/traffic/check-subject.ts");
+      return checkSubject(config, client, { subject, to, watch: seconds, signal });
+    },
   );
-  interrupted.throwIfAborted();
-  await showAnswer(context, command, findings, () => pathsInWords(findings));
+  signal.throwIfAborted();
+  await showAnswer(context, command, findings, (wide) => pathsInWords(findings, wide));
   context.exit(exitCodeOf(findings));
 }
 

@@ -5,11 +5,13 @@ import type { AddressAnswer, RecordedEvent } from "#api/contract.ts";
 import { type HistoryAnswer, type HistoryQuery, isAbout } from "#api/history.ts";
 import type { Problem } from "#api/problems.ts";
 import type { NodeReader } from "#broker/offline/stored-node.ts";
-import { meaningsOf, parseIp, parseMac } from "#core/address/address.ts";
+import { ip as toIp, meaningsOf, parseIp, parseMac } from "#core/address/address.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
+import { shellWord } from "#core/shell-word.ts";
 import type { Config } from "#config/load.ts";
 import { readPoolFile } from "#state/pool-file.ts";
 import { type Context, lenientConfig } from "#cli/context.ts";
+import type { PortFacts } from "#cli/doctor/traffic/why-facts.ts";
 import { forPrograms } from "#cli/leases/lease-table.ts";
 import { isForPrograms, isWide, outputOption, showAnswer } from "#cli/output.ts";
 import { TIME_FORMS, parseTime } from "#cli/parse-time.ts";
@@ -23,12 +25,16 @@ import { addressText, eventsText, holdingsText, summaryText } from "#cli/why/why
 
 /** Holders, and events, in a table and in the other formats. */
 const [SHOWN, SHOWN_WIDE] = [10, 1_000];
+/** Addresses of one name whose facts are shown. */
+const DETAILED = 4;
 /** Problems that keep every new client from getting an address. */
 const BLOCKING = ["not-serving", "pool-full", "node-closed", "lost-dhcp-requests", "dhcp-socket"];
 
 type Question = HistoryQuery & { readonly subject: string };
 interface Explanation extends HistoryAnswer {
   readonly address?: AddressAnswer;
+  /** The addresses that the subject is or holds now. */
+  readonly current?: readonly AddressAnswer[];
   /** What else the node has on a subject that holds no address. */
   readonly notes?: readonly string[];
 }
@@ -88,6 +94,7 @@ export function whyCommand(context: Context): Command {
             }
           : found,
         problems instanceof BrokerError ? [] : problems,
+        await portsOf(found, config.bridge),
       );
     },
   );
@@ -99,7 +106,7 @@ async function hasLeft({ poolFile }: Config, subject: string): Promise<boolean> 
   return pool?.away.some((ip) => ip === subject) === true;
 }
 
-function subjectOf(text: string): string {
+export function subjectOf(text: string): string {
   const ip = parseIp(text);
   if (ip !== undefined) return ip;
   if (parseMac(text) !== undefined) return meaningsOf(text)[0];
@@ -132,7 +139,13 @@ async function explain(node: NodeReader, question: Question, bridge: string): Pr
   if (question.at !== undefined) return node.history(question);
   if (ip === undefined) {
     const found = await node.history(question);
-    if (found.holdings.some(({ ended }) => ended === undefined)) return found;
+    if (found.holdings.some(({ ended }) => ended === undefined)) {
+      const held = found.holdings.filter(({ ended }) => ended === undefined).slice(0, DETAILED);
+      return {
+        ...found,
+        current: await Promise.all(held.map((one) => node.address(toIp(one.ip)))),
+      };
+    }
     return { ...found, notes: await explainAbsence(node, question.subject, bridge) };
   }
   const address = await node.address(ip);
@@ -143,7 +156,24 @@ async function explain(node: NodeReader, question: Question, bridge: string): Pr
   });
   // Only the broker's memory has renewals.
   const older = past.events.filter(({ at }) => at < (address.history[0]?.at ?? Infinity));
-  return { ...past, address, events: [...older, ...address.history].slice(-(question.limit ?? 0)) };
+  return {
+    ...past,
+    address,
+    current: [address],
+    events: [...older, ...address.history].slice(-(question.limit ?? 0)),
+  };
+}
+
+/** The kernel's facts on each holder's port. A host without `ip` has none. */
+async function portsOf(
+  { current = [] }: Explanation,
+  bridge: string,
+): Promise<(PortFacts | undefined)[]> {
+  if (current.every(({ lease }) => lease?.state !== "leased")) return [];
+  const { portFacts } = await import("#cli/doctor/traffic/why-facts.ts");
+  return Promise.all(
+    current.map(async ({ lease }) => lease && portFacts(lease, bridge).catch(() => undefined)),
+  );
 }
 
 async function show(
@@ -152,8 +182,9 @@ async function show(
   { subject, at }: Question,
   found: Explanation,
   all: readonly Problem[],
+  ports: readonly (PortFacts | undefined)[],
 ): Promise<void> {
-  const { address, holdings, events, truncated, begins, notes = [] } = found;
+  const { address, holdings, events, truncated, begins, notes = [], current = [] } = found;
   const present = holdings.filter(({ ended }) => ended === undefined);
   // A problem may name only the MAC or the port of a VM that was asked for by its name.
   const aliases = [
@@ -187,8 +218,9 @@ async function show(
   const data = {
     subject,
     at: timeText(at),
-    ...address,
-    lease: address?.lease && forPrograms(address.lease),
+    ...current[0],
+    lease: current[0]?.lease && forPrograms(current[0].lease),
+    ports: ports.filter((port) => port !== undefined),
     problems,
     notes,
     holdings: holdings.map((one) => ({
@@ -202,7 +234,8 @@ async function show(
   };
   await showAnswer(context, command, data, (wide) =>
     [
-      address === undefined ? summaryText(subject, found, at) : addressText(address, context.now()),
+      address === undefined ? summaryText(subject, found, at) : "",
+      ...current.map((one, index) => addressText(one, context.now(), ports[index])),
       notes.map((note) => `${oneLine(note)}\n`).join(""),
       problemsText(problems, context.terminal, wide),
       holdingsText(holdings),
@@ -210,6 +243,9 @@ async function show(
         ? eventsText(events, context.now(), context.terminal.screen !== undefined && !wide)
         : "",
       truncated && at === undefined && !wide ? "Older entries: --output wide\n" : "",
+      ports.some((port) => port !== undefined)
+        ? `To follow its packets: cocoon-net doctor --traffic ${oneLine(shellWord(subject))}\n`
+        : "",
       address?.excluded === undefined || notes.length > 0
         ? ""
         : `In a cluster, try: cocoon-net why --cluster ${subject}\n`,

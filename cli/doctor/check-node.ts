@@ -1,5 +1,6 @@
 // Runs doctor's checks of the machine, the broker and the cloud. Other commands do not load this code.
 
+import { checkHostSettings } from "#broker/offline/host-faults.ts";
 import { type Config, cloudEnvironment } from "#config/load.ts";
 import { readCloudSide } from "#provision/cloud-side.ts";
 import type { Context } from "#cli/context.ts";
@@ -31,6 +32,9 @@ export async function checkNode(
     ...runChecks(facts, config),
     ...(await checkKubelet(config, pool)),
     ...(await checkHost(pool, facts.brokerState === "running")),
+    ...(pool !== undefined && facts.brokerState === "running"
+      ? await checkHostSettings(pool, context.client(config))
+      : []),
     ...(asksCloud
       ? await context.terminal.progress("reading the cloud", cloud)
       : checkCloud(pool, undefined)),

@@ -2,9 +2,8 @@
 
 import type { Config } from "#config/load.ts";
 import type { DhcpListener } from "./dhcp-listeners.ts";
-import { problem, warning } from "./finding.ts";
 import type { DoctorConfig, MachineFacts } from "./machine-facts.ts";
-import { type Finding, findingOf, ok, skipped } from "#core/problems/finding.ts";
+import { type Finding, asFinding, findingOf, ok, skipped } from "#core/problems/finding.ts";
 import { SYMPTOMS } from "#core/problems/row.ts";
 
 /** Without nft the broker serves, and two things are not held back. */
@@ -37,9 +36,12 @@ export function checkOtherFirewalls({ firewallDrops: drops }: MachineFacts): rea
   if (typeof drops === "string") return [findingOf("other firewalls/unreadable", { cause: drops })];
   if (drops.length === 0) return [ok(check, "drop nothing that VMs need")];
   return drops.map(({ kind, what, where, remedy }) =>
-    kind === "dhcp"
-      ? problem(check, `${what} are dropped: ${where}`, remedy, SYMPTOMS.noLease)
-      : warning(check, `${what} are dropped: ${where}`, remedy, SYMPTOMS.acrossHosts),
+    asFinding(check, {
+      severity: kind === "dhcp" ? "problem" : "warning",
+      what: kind === "dhcp" ? SYMPTOMS.noLease : SYMPTOMS.acrossHosts,
+      why: `${what} are dropped: ${where}`,
+      ...remedy,
+    }),
   );
 }
 

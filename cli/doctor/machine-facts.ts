@@ -16,7 +16,7 @@ import type { ApiClient } from "#api/client.ts";
 import type { NodeItem, StatusAnswer } from "#api/contract.ts";
 import type { Problem } from "#api/problems.ts";
 import { problemsOf } from "#cli/problem-text.ts";
-import { type FirewallDrop, firewallDrops } from "#broker/offline/firewall-drops.ts";
+import { type FirewallDrop, firewallDrops, sampleGuests } from "#broker/offline/firewall-drops.ts";
 import { goLeftovers } from "#broker/offline/go-leftovers.ts";
 import { type Config, searchPath } from "#config/load.ts";
 import { type DhcpListener, dhcpListeners } from "./dhcp-listeners.ts";
@@ -136,8 +136,11 @@ const leftoversOf = async (bridge: string, pool: PoolFile | undefined) =>
 
 function forwardingNode(pool: PoolFile | undefined, { secondary }: UplinkFacts) {
   if (pool === undefined) return undefined;
-  const guest = pool.ips?.[0] ?? pool.gateway;
-  return { guest, primaryNic: pool.primaryNIC, secondaryNics: secondary.map(({ nic }) => nic) };
+  return {
+    guests: sampleGuests(pool),
+    primaryNic: pool.primaryNIC,
+    secondaryNics: secondary.map(({ nic }) => nic),
+  };
 }
 
 /** The mask in the line CapEff of /proc/self/status. */

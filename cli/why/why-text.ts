@@ -4,11 +4,12 @@ import type { AddressAnswer, RecordedEvent } from "#api/contract.ts";
 import type { HistoryAnswer, Holding } from "#api/history.ts";
 import { isStatic } from "#core/ledger/static-lease.ts";
 import type { Millis } from "#core/time.ts";
+import type { PortFacts } from "#cli/doctor/traffic/why-facts.ts";
 import { describeEvent } from "#cli/event-text.ts";
 import { formatPairs, formatTable, oneLine } from "#cli/text-table.ts";
 import { localTime, relative, rfc3339 } from "#cli/time-text.ts";
 
-export function addressText(answer: AddressAnswer, now: number): string {
+export function addressText(answer: AddressAnswer, now: number, port?: PortFacts): string {
   const { lease, route, neighbour } = answer;
   const pairs: (readonly [string, string])[] = [
     ["address", answer.ip],
@@ -39,7 +40,8 @@ export function addressText(answer: AddressAnswer, now: number): string {
       ]);
     if (lease.vmID !== undefined) pairs.push(["vm", lease.vmID]);
     if (lease.hostname !== undefined) pairs.push(["host name", lease.hostname]);
-    if (lease.port !== undefined) pairs.push(["port", lease.port]);
+    const portName = lease.port ?? port?.name;
+    if (portName !== undefined) pairs.push(["port", portName]);
     if (lease.vmState !== undefined) pairs.push(["vm state", lease.vmState]);
     if (lease.sticky !== undefined) pairs.push(["sticky", lease.sticky]);
     pairs.push(["sequence", String(lease.sequence)]);
@@ -55,7 +57,20 @@ export function addressText(answer: AddressAnswer, now: number): string {
           : `${neighbour.mac}${neighbour.state === undefined ? "" : ` (${neighbour.state})`}`,
     ],
   );
-  return formatPairs(pairs);
+  return formatPairs(port === undefined ? pairs : [...pairs, ...portPairs(port)]);
+}
+
+function portPairs({ state, counters, filters, rules }: PortFacts): (readonly [string, string])[] {
+  const listed = (name: string, items: readonly string[]) =>
+    (items.length === 0 ? ["none"] : items).map(
+      (item, index) => [index === 0 ? name : "", item] as const,
+    );
+  return [
+    ["port state", state],
+    ["counters", counters],
+    ...listed("filters", filters),
+    ...listed("rules", rules),
+  ];
 }
 
 function routeInWords(route: AddressAnswer["route"]): string {

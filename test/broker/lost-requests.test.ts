@@ -7,7 +7,7 @@ import { SECOND } from "#core/time.ts";
 import { manualTimer } from "#test/kit/manual-timer.ts";
 
 const LOST =
-  "DHCP requests reach cni0 and not the broker: no firewall rule that drops them was found";
+  "DHCP requests do not reach the broker: they reach cni0, and no firewall rule that drops them was found; look for a filter on the bridge that drops them, such as a tc or BPF program";
 
 /** Plays what arrives and what is received between two looks; answers with the warnings after each. */
 async function warningsAfter(

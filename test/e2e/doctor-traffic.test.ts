@@ -1,6 +1,6 @@
 // doctor --traffic on a real node: healthy, blocked on purpose, broken by rules and routes, nearly full, and killed.
 import { describe, expect, test } from "vitest";
-import type { PathFinding } from "#cli/doctor/traffic/test-paths.ts";
+import type { PathFinding } from "#cli/doctor/traffic/path-finding.ts";
 import { mac } from "#test/core/lease-fixtures.ts";
 import { NODE_IP, ROUTER_IP } from "#test/kit/node.ts";
 import { type ServingNode, poolFile, startNode } from "#test/kit/serving-node.ts";

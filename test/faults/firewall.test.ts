@@ -9,7 +9,7 @@ import { waitFor } from "#test/kit/wait-for.ts";
 const MAC = "02:68:00:00:00:03" as Mac;
 const GUARD = "table inet guard { chain in { type filter hook input priority 10; policy drop; }; }";
 const WHERE = "hook input, table inet guard, chain in: policy drop";
-const REMEDY = `insert rule inet guard in iifname "cni0" udp dport 67 accept`;
+const REMEDY = `add rule inet guard in iifname "cni0" udp dport 67 accept`;
 
 it("is told of while requests are lost, and no longer when they arrive (NODE-31)", async () => {
   await using node = await startLeasingNode();
@@ -24,7 +24,10 @@ it("is told of while requests are lost, and no longer when they arrive (NODE-31)
     },
     { what: "the broker to miss the requests" },
   );
-  expect(warning).toContain(`${WHERE}; to let them pass: nft '${REMEDY}'`);
+  expect(warning).toContain(WHERE);
+  expect((await node.status()).problems?.map(({ commands }) => commands)).toContainEqual([
+    ["nft", REMEDY],
+  ]);
   const { stdout } = await node.tryCocoonNet("doctor", "--no-cloud", "--output", "json");
   const findings = JSON.parse(stdout) as readonly Finding[];
   expect(findings.find(({ check }) => check === "other firewalls")).toMatchObject({

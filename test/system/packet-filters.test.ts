@@ -20,7 +20,11 @@ const nft = (rules: string) => run("nft -f -", rules);
 
 async function found(of: readonly Path[] = paths, lost = false): Promise<string[][]> {
   const blocked = await blockedPaths(of, lost);
-  return blocked.map((one) => [one.path.kind, describeDrop(one.drop), remedyFor(one)]);
+  return blocked.map((one) => [
+    one.path.kind,
+    describeDrop(one.drop),
+    remedyFor(one).commands.flat().join(" "),
+  ]);
 }
 
 test("a host without rules drops nothing, and none that accepts what guests need", async () => {
@@ -51,12 +55,13 @@ test.each(["iptables-nft", "iptables-legacy"])(
       [
         "dhcp",
         `hook input, table filter of ${program}, chain INPUT: policy drop`,
-        `${program} -t filter -I INPUT -i cni0 -p udp --dport 67 -j ACCEPT, and the same where the rules are loaded from`,
+        `${program} -t filter -A INPUT -i cni0 -p udp --dport 67 -j ACCEPT`,
       ],
       [
         "outbound",
         `hook forward, table filter of ${program}, chain GUARD (from FORWARD): -s 10.9.0.0/16 -j REJECT --reject-with icmp-port-unreachable`,
-        expect.stringContaining(`${program} -t filter -I FORWARD -i cni0 -j ACCEPT`),
+        // An ACCEPT there would skip the rest of FORWARD.
+        "",
       ],
     ]);
   },
@@ -72,7 +77,7 @@ test("nftables: a chain of its own behind one that accepts", async () => {
     [
       "outbound",
       "hook forward, table inet guard, chain through: reject with icmpx admin-prohibited",
-      `nft 'insert rule inet guard through iifname "cni0" accept', and the same where that table is loaded from`,
+      `nft insert rule inet guard through position 5 iifname "cni0" accept`,
     ],
     [
       "inbound",
@@ -80,7 +85,7 @@ test("nftables: a chain of its own behind one that accepts", async () => {
       expect.stringContaining('oifname "cni0" accept'),
     ],
   ]);
-  for (const [, , remedy = ""] of await found()) nft(/'(.*)'/.exec(remedy)?.[1] ?? "");
+  for (const [, , remedy = ""] of await found()) nft(remedy.replace("nft ", ""));
   expect(await found()).toEqual([]);
 });
 
@@ -97,7 +102,7 @@ test("firewalld, whose zones end in a reject", async () => {
     [
       "dhcp",
       "hook input, table inet firewalld, chain filter_IN_public (from filter_INPUT): reject with icmpx admin-prohibited",
-      "firewall-cmd --permanent --zone=trusted --add-interface=cni0; firewall-cmd --reload",
+      expect.stringContaining("--zone=cocoon-net --add-service=dhcp"),
     ],
   ]);
 });

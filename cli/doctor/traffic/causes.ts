@@ -1,207 +1,239 @@
-// Finds why a path failed: the rule that a trace shows, else a route, else a rule that cannot be traced, else the MTU.
+// Finds why a request got no reply: the rule that the trace shows, or else the fault that explains the last step seen.
 
-import { readFileSync } from "node:fs";
-import { type Path as FilterPath, describeDrop, remedyFor } from "#broker/firewall/paths.ts";
-import { blockedPaths } from "#broker/linux/packet-filters.ts";
-import type { Ip } from "#core/address/address.ts";
-import { asError } from "#core/errors.ts";
-import { NO_ANSWER, type Outcome } from "./exchange.ts";
-import { nodeNamespace, runIp } from "./namespace.ts";
-import type { Path, PeerGateway } from "./paths.ts";
-import { dropIn, isTraced } from "./trace.ts";
+import type { Path as FilterPath } from "#broker/firewall/paths.ts";
+import {
+  type Route,
+  arpOff,
+  conntrackFull,
+  lookUpRoute,
+  pingIgnored,
+  routeFault,
+  untracked,
+} from "#broker/linux/host-settings.ts";
+import { type LinkFacts, linesFrom } from "#broker/linux/link-facts.ts";
+import { parseIp } from "#core/address/address.ts";
+import type { Report } from "#core/problems/row.ts";
+import { problemOf } from "#core/problems/table.ts";
+import { type Flow, type Journey, type Observation, journeyOf, stepsOf } from "./journey.ts";
+import type { PeerGateway } from "./paths.ts";
+import {
+  type Suspicion,
+  filters,
+  ipsecPolicy,
+  linkState,
+  misdirected,
+  mtu,
+  portState,
+  queues,
+  unresolved,
+  untracedRule,
+  wrongRoute,
+} from "./suspects.ts";
+import type { TracedRule } from "./trace.ts";
 
-export interface Cause {
-  readonly text: string;
-  readonly remedy: string;
+export interface Cause extends Report {
+  /** False if the kernel reported the drop. */
+  readonly isInferred: boolean;
   /** A rule that our settings made dropped the packet. */
-  readonly isOurs?: boolean;
+  readonly isOurs: boolean;
 }
 
 /** Our tables and chains that hold only the drops that settings ask for. The source check is not among them. */
-const SETTING_RULES = /^(?:inet cocoon-net\S* |ip \S+ COCOON-NET)/;
+const SETTING_RULES = /table (?:inet cocoon-net\S*|[^,]+, chain COCOON-NET)/;
+/** Statements that change where a packet or its reply goes. */
+const CHANGES = /\b(?:[sd]nat|redirect|tproxy|set|TTL|NETMAP|NFQUEUE|fwd|dup)\b/i;
 
-export async function findCause(
-  path: Path,
-  failed: Outcome,
-  { bridge, trace }: { readonly bridge: string; readonly trace: string },
-): Promise<Cause> {
-  const drop = dropIn(trace, failed);
-  if (drop !== undefined)
+type Suspect = () => Suspicion | Report | undefined;
+
+const ruleText = ({ table, chain, rule }: TracedRule): string =>
+  `table ${table}, chain ${chain}: ${rule}`;
+
+export async function findCause(flow: Flow, seen: Observation, peer?: PeerGateway): Promise<Cause> {
+  const [request, reply] = [journeyOf(seen, flow, false), journeyOf(seen, flow, true)];
+  if (reply.isDelivered && reply.seen.some(({ headers }) => headers.isReset === true))
     return {
-      text: `dropped in table ${drop.table}, chain ${drop.chain}: ${drop.rule}`,
-      remedy: `accept traffic of ${bridge} there; \`nft list chain ${drop.table} ${drop.chain}\` shows the chain`,
-      isOurs: SETTING_RULES.test(`${drop.table} ${drop.chain}`),
+      ...problemOf("path/refused", { target: flow.to.ip }),
+      isInferred: false,
+      isOurs: false,
     };
-  const routes = await routesOf(path, bridge);
-  const wrong = routes.find(({ isRight }) => !isRight);
-  const [request] = routes;
-  const unrouted =
-    path.peer && request && forwards(bridge) && (await peerCause(path.peer, request));
-  if (unrouted) return unrouted;
-  if (wrong !== undefined) return routeCause(wrong, bridge);
-  if (failed.size !== undefined)
-    return {
-      text: "small packets pass, so a link on the way has a smaller MTU and does not report it",
-      remedy: `compare the MTUs of ${bridge}, its ports and the uplink with \`ip link\``,
-    };
-  const hops = routes.map((route) => filterPath(route, failed));
-  const rule = await untracedRule(hops, isTraced(trace, failed));
-  return rule ?? unexplained(path, failed, routes[0]?.out ?? bridge);
-}
-
-/** Reads the rules where the kernel cannot trace them. With `isTraced`, only legacy iptables is left. */
-export async function untracedRule(
-  hops: readonly FilterPath[],
-  wasTraced = false,
-): Promise<Cause | undefined> {
-  const found = (await blockedPaths(hops, true).catch(() => [])).find(
-    ({ drop }) => !wasTraced || drop.table.program === "iptables-legacy",
-  );
-  if (found === undefined) return undefined;
-  const { table, chain } = found.drop;
-  const name = table.program === "nft" ? table.name : `ip ${table.name}`;
-  return {
-    text: `probably dropped at ${describeDrop(found.drop)}`,
-    remedy: remedyFor(found),
-    isOurs: SETTING_RULES.test(`${name} ${chain}`),
-  };
-}
-
-interface Route {
-  readonly from: Ip;
-  readonly to: Ip;
-  /** The links by which the packet enters and leaves the node. Empty where it starts or ends there. */
-  readonly in: string;
-  readonly out: string;
-  /** The kernel's answer. */
-  readonly text: string;
-  readonly isRight: boolean;
-  readonly isReply: boolean;
-}
-
-/** The node's routes for the request and for the reply. */
-async function routesOf(
-  { from, to, source, destination, peer }: Path,
-  bridge: string,
-): Promise<Route[]> {
-  const entry = from === "node" ? "" : bridge;
-  const exit = to === "target" || peer !== undefined ? undefined : to === "gateway" ? "" : bridge;
-  const request = await lookUp(source.ip, destination.ip, entry, exit);
-  if (!request.isRight) return [request];
-  const reply = await lookUp(destination.ip, source.ip, request.out, entry);
-  return [request, { ...reply, isReply: true }];
-}
-
-async function lookUp(from: Ip, to: Ip, entry: string, exit: string | undefined): Promise<Route> {
-  const words = ["route", "get", to, "from", from, ...(entry === "" ? [] : ["iif", entry])];
-  const route = { from, to, in: entry, isReply: false };
-  try {
-    const [text = ""] = (await runIp(nodeNamespace, ...words)).split("\n");
-    const out = text.startsWith("local ") ? "" : (/ dev (\S+)/.exec(text)?.[1] ?? "");
-    return {
-      ...route,
-      out,
-      text: text.replace(/ uid \d+/, "").trim(),
-      isRight: (exit ?? out) === out,
-    };
-  } catch (thrown) {
-    return { ...route, out: "", text: asError(thrown).message.replace(/.*: /, ""), isRight: false };
+  const hasReply = reply.seen.length > 0;
+  // The node's own reply may fail before its first step.
+  const isAnswerMissing = request.isDelivered && !hasReply;
+  const lost = hasReply ? reply : request;
+  const { drop } = lost;
+  // Our guards drop a frame that the host has misdirected.
+  const misled =
+    drop?.table.startsWith("bridge cocoon-net") === true &&
+    (await misdirected(lost.to, seen.bridge));
+  if (drop !== undefined && !isAnswerMissing && !misled) {
+    const [family = "", table = ""] = drop.table.split(" ");
+    const report = problemOf("path/rule", { ...drop, family, table });
+    return { ...report, isInferred: false, isOurs: SETTING_RULES.test(report.why) };
   }
+  const route = await routeOf(lost, seen.bridge);
+  const suspects =
+    isAnswerMissing || peer !== undefined ? await silence(request, reply, route, seen, peer) : [];
+  let found = misled || undefined;
+  for (const suspect of [...(isAnswerMissing ? [] : suspectsOf(lost, route, seen)), ...suspects])
+    found ??= await suspect();
+  found ??= problemOf("path/unexplained");
+  const last = stepsOf(lost).at(-1)?.replace(/ \(.*/, "");
+  const where =
+    last === undefined
+      ? "no step was seen"
+      : `the ${lost.isReply ? "reply" : "request"} was last seen at "${last}"`;
+  const changed = lost.rules.findLast(
+    ({ chain, table, rule }) => CHANGES.test(rule) && !/cocoon-net/i.test(table + chain),
+  );
+  const why = `${where}; inferred: ${found.why}${changed === undefined ? "" : `; it was changed in ${ruleText(changed)}`}`;
+  return { ...found, why, isInferred: true, isOurs: SETTING_RULES.test(found.why) };
 }
 
-async function routeCause(route: Route, bridge: string): Promise<Cause> {
-  const { from, to, text } = route;
-  if (route.in !== "" && route.out === "" && !forwards(route.in))
-    return {
-      text: `the node does not forward packets from ${route.in}`,
-      remedy: `sysctl -w net/ipv4/conf/${route.in}/forwarding=1, and find the program that turned it off`,
-    };
-  const table = / table (\S+)/.exec(text)?.[1];
-  const lines = async (...words: string[]) =>
-    (await runIp(nodeNamespace, "-4", ...words).catch(() => "")).split("\n");
-  const isRefusal = (line: string) => /\b(?:blackhole|unreachable|prohibit)\b/.test(line);
-  const culprits =
-    route.out === ""
-      ? [
-          ...(await lines("route", "show", "table", "all", "match", to)),
-          ...(await lines("rule")),
-        ].filter(isRefusal)
-      : (await lines("rule")).filter((line) => line.trim().endsWith(` lookup ${table}`));
-  const because = culprits.slice(0, 3).map((line) => line.trim().replaceAll(/\s+/g, " "));
-  const answer =
-    route.out === "" ? `no route from ${from} to ${to} (${text})` : `the route ${text}`;
-  return {
-    text: `the node has ${answer}${because.length === 0 ? "" : `, by ${because.join("; ")}`}`,
-    remedy: `check \`ip rule\` and \`ip route show table all\`; VMs' addresses must lead to ${bridge}`,
-  };
+/** The route of the packet as it was last seen, after NAT and marks. */
+export function routeOf(
+  { flow, from, to, seen, isReply }: Journey,
+  bridge: string,
+): Promise<Route> {
+  const ports = isReply ? [flow.serverPort, flow.port] : [flow.port, flow.serverPort];
+  const mark = seen.findLast((one) => one.mark !== undefined)?.mark;
+  const entered = seen.find(({ kind }) => kind === "in")?.place ?? from.link ?? "";
+  const translated = seen.findLast(({ kind }) => kind !== "out")?.headers.destination ?? "";
+  return lookUpRoute({
+    from: from.ip,
+    to: (!isReply && parseIp(translated)) || to.ip,
+    entry: { guest: bridge, node: "", remote: entered }[from.kind],
+    selectors: [
+      ...(mark === undefined ? [] : ["mark", mark]),
+      ...(flow.protocol === "arp" ? [] : ["ipproto", flow.protocol]),
+      ...(flow.serverPort === 0 ? [] : ["sport", String(ports[0]), "dport", String(ports[1])]),
+    ],
+  });
 }
 
-/** Undefined where the node routes the gateway through its own node. */
-async function peerCause(
-  { node, address, block }: PeerGateway,
-  { text, out }: Route,
-): Promise<Cause | undefined> {
-  if (text.includes(` via ${address} `)) return undefined;
-  const toNode = await runIp(nodeNamespace, "route", "get", address).catch(() => undefined);
-  if (toNode === undefined || toNode.includes(" via "))
-    return {
-      text: `${node} (${address}) is not on the same link as this node, so the network must route between them`,
-      remedy: `the network needs the route ${block} via ${address}, and a route to this node's blocks for the replies`,
-    };
-  return {
-    text: `this node does not route ${block} through ${node} (${address}): ${out === "" ? text : `its route is ${text}`}`,
-    remedy:
-      "cocoon-net status says why; if cocoon-net cluster show says that routes are off: cocoon-net cluster edit --routes on",
-  };
-}
-
-const forwards = (link: string): boolean =>
-  readFileSync(`/proc/sys/net/ipv4/conf/${link}/forwarding`, "utf8").trim() !== "0";
-
-function filterPath(route: Route, { protocol, port, serverPort }: Outcome): FilterPath {
-  const hooks = [
-    route.in === "" ? "output" : "prerouting",
-    ...(route.out === ""
-      ? ["input"]
-      : route.in === ""
-        ? ["postrouting"]
-        : ["forward", "postrouting"]),
+/** What lies between the last step that was seen and the next. Where steps are not traced, everything does. */
+function suspectsOf(
+  lost: Journey,
+  route: Route,
+  { bridge, links, families }: Observation,
+): readonly Suspect[] {
+  const { from, to, flow } = lost;
+  const link = (name: string | undefined): LinkFacts | undefined =>
+    links.find(({ ifname }) => ifname === name);
+  const [host, exit] = [link(bridge), link(route.exit)];
+  if (host === undefined) return [];
+  const entry = link(from.link ?? lost.seen[0]?.place);
+  const port = to.kind === "guest" ? link(to.link) : undefined;
+  const isTraced = families.includes("ip");
+  const arriving: Suspect[] = [() => filters(entry, "ingress")];
+  const bridging: Suspect[] = [
+    () => (from.kind === "guest" ? portState(entry, host) : linkState(entry)),
+    () => portState(port, host),
+    () => misdirected(to, bridge),
+    () => mtu(port, flow.size),
   ];
-  const ports = [String(port), String(serverPort)];
-  const [sourcePort = "", destinationPort = ""] = route.isReply ? ports.toReversed() : ports;
-  const state = route.isReply ? "established" : "new";
-  const fixed = { family: "ip", status: "none", mark: "0", cast: "unicast" };
-  const ends = { in: route.in, out: route.out, source: route.from, destination: route.to };
-  const isOutbound = route.in !== "" && !route.isReply;
-  return {
-    kind: isOutbound ? "outbound" : "inbound",
-    what: "",
-    bridge: isOutbound ? route.in : route.out,
-    hooks,
-    packet: { ...fixed, ...ends, protocol, state, sourcePort, destinationPort },
-  };
+  const inHook: Suspect[] = [() => untracedRule(filterPath(lost, route), isTraced), conntrackFull];
+  const routing: Suspect[] = [
+    () => (flow.protocol === "arp" ? arpOff(host) : undefined),
+    () => wrongRoute(route, lost, bridge),
+    () => (from.kind === "guest" ? filters(host, "ingress") : undefined),
+    () => mtu(exit, flow.size),
+    ipsecPolicy,
+  ];
+  const sending = (by: LinkFacts | undefined): Suspect[] => [
+    () => filters(by, "egress"),
+    () => queues(by),
+  ];
+  const leaving: Suspect[] = [
+    () => wrongRoute(route, lost, bridge),
+    () => linkState(exit),
+    () => (port === undefined ? undefined : arpOff(host)),
+    () => unresolved(route),
+    ...sending(exit),
+  ];
+  const last = lost.seen.findLast(({ kind }) => kind !== "table" && kind !== "out");
+  const step = `${last?.kind} ${last?.place}`;
+  const all = [...bridging, ...inHook, ...routing, ...leaving, ...arriving, ...sending(port)];
+  if (!isTraced || !families.includes("bridge") || last === undefined) return all;
+  if (last.kind === "in" || lost.missedBridge) return [...arriving, ...bridging];
+  if (step.startsWith("enter ip")) return inHook;
+  if (step === "pass bridge postrouting") return [...sending(port ?? link(lost.exit)), ...bridging];
+  if (/^pass (ip postrouting|arp output)/.test(step)) return [...bridging.slice(1), ...leaving];
+  if (/^pass (ip|bridge input)/.test(step)) return routing;
+  return step === "enter netdev ingress" || last.kind === "pass" ? bridging : [];
 }
 
-function unexplained({ to, destination, peer }: Path, { error }: Outcome, out: string): Cause {
-  if (peer !== undefined)
-    return {
-      text: `the packet was routed to ${peer.node} (${peer.address}), and no reply came`,
-      remedy: `on ${peer.node}, check the route back with cocoon-net status, and the firewall with cocoon-net doctor`,
-    };
-  if (to !== "target")
-    return {
-      text: "no rule or route of the node explains it",
-      remedy:
-        "check `cocoon-net status`, `bridge link`, ebtables, and tc or BPF programs on the bridge",
-    };
-  if (error !== NO_ANSWER && error !== "EHOSTUNREACH")
-    return {
-      text: `${destination.ip} or a firewall on the way rejected it`,
-      remedy: "check that the server listens on that port",
-    };
+/** Why a request that was delivered has no reply. The last suspect always answers. */
+async function silence(
+  request: Journey,
+  reply: Journey,
+  route: Route,
+  seen: Observation,
+  peer: PeerGateway | undefined,
+): Promise<readonly Suspect[]> {
+  const { flow, exit, to } = request;
+  const { bridge, links } = seen;
+  const host = links.find(({ ifname }) => ifname === bridge);
+  const source = request.seen.at(-1)?.headers.source ?? "";
+  if (peer !== undefined) return [() => peerFault(peer, route)];
+  if (to.kind === "guest")
+    return [
+      () => host && arpOff(host),
+      () => problemOf("path/guest-silent", { port: to.link ?? "" }),
+    ];
+  if (exit === undefined && route.exit)
+    return [() => unresolved(route), () => problemOf("path/routed", { link: route.exit ?? "" })];
+  if (exit === undefined) {
+    const own = { ...reply, from: { ...to, kind: "node" } } as const;
+    const back = await routeOf(own, bridge);
+    return [
+      () =>
+        flow.protocol === "arp"
+          ? host && arpOff(host)
+          : flow.protocol === "icmp"
+            ? pingIgnored()
+            : undefined,
+      () => wrongRoute(route, request, bridge),
+      () => wrongRoute(back, own, bridge),
+      ipsecPolicy,
+    ];
+  }
+  const isTranslated = source !== flow.from.ip;
+  return [
+    () => (isTranslated ? undefined : untracked([filterPath(request, route)])),
+    () => (route.text.includes(" table ") ? routeFault(route) : undefined),
+    () =>
+      route.exit === exit
+        ? undefined
+        : filters(
+            links.find(({ ifname }) => ifname === route.exit),
+            "egress",
+          ),
+    () => (flow.size === undefined ? undefined : problemOf("path/path-mtu")),
+    () => problemOf(isTranslated ? "path/no-reply" : "path/no-nat", { link: exit, source }),
+  ];
+}
+
+async function peerFault({ node, address, block }: PeerGateway, { text }: Route): Promise<Report> {
+  if (text.includes(` via ${address} `)) return problemOf("path/peer-silent", { node, address });
+  const [toNode = " via "] = await linesFrom("ip", "route", "get", address);
+  const key = toNode.includes(" via ") ? "path/peer-elsewhere" : "path/peer-unrouted";
+  return problemOf(key, { node, address, block, route: text });
+}
+
+/** The packet as the reader of firewall rules takes it. */
+export function filterPath({ flow, isReply }: Journey, route: Route): FilterPath {
+  const { entry, exit = "" } = route;
+  const onward = exit === "" ? ["input"] : [...(entry === "" ? [] : ["forward"]), "postrouting"];
+  const ports = [String(flow.port), String(flow.serverPort)];
+  const [sourcePort = "", destinationPort = ""] = isReply ? ports.toReversed() : ports;
+  const fixed = { family: "ip", status: "none", mark: "0", cast: "unicast" };
+  const ends = { in: entry, out: exit, source: route.from, destination: route.to };
+  const state = isReply ? "established" : "new";
   return {
-    text: `the packet was routed to ${out || "the node"}, and no reply came`,
-    remedy:
-      "try the target from the node. If that works, the node needs NAT, or your network needs a route to the pool and a firewall that admits it",
+    kind: "outbound",
+    what: "",
+    bridge: entry,
+    hooks: [entry === "" ? "output" : "prerouting", ...onward],
+    packet: { ...fixed, ...ends, protocol: flow.protocol, state, sourcePort, destinationPort },
   };
 }

@@ -6,6 +6,8 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ApiClient } from "#api/client.ts";
 import { dhcpRequest } from "#broker/firewall/paths.ts";
+import { spanningTree } from "#broker/linux/host-settings.ts";
+import { readLinks } from "#broker/linux/link-facts.ts";
 import { blocksOf, gatewayOf, readServedPool } from "#broker/setup/node-pool.ts";
 import { withSettings } from "#config/in-force.ts";
 import type { Config } from "#config/load.ts";
@@ -19,10 +21,9 @@ import { BrokerError, asError, hasCode, toBrokerError } from "#core/errors.ts";
 import { SECOND } from "#core/time.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { readBounded } from "#state/read-bounded.ts";
-import { untracedRule } from "./causes.ts";
 import { NoDhcpAnswer } from "./dhcp-client.ts";
 import type { Endpoint, Remote } from "./exchange.ts";
-import { nodeNamespace, runIp } from "./namespace.ts";
+import { nodeNamespace } from "./namespace.ts";
 import {
   type BlockingSettings,
   LOCAL_PATHS,
@@ -32,12 +33,14 @@ import {
   TARGET_PATHS,
 } from "./paths.ts";
 import type { OtherNodes } from "./other-nodes.ts";
-import { attachPod, mtuIn } from "./pod.ts";
-import { type PathFinding, pathFinding, testPaths } from "./test-paths.ts";
+import { attachPod } from "./pod.ts";
+import { type PathFinding, pathFinding } from "./path-finding.ts";
+import { type Suspicion, untracedRule } from "./suspects.ts";
+import { testPaths } from "./test-paths.ts";
 import { type VmNetwork, attachVm } from "./vm.ts";
 
 /** Why a probe has no address. */
-type Absence = Pick<PathFinding, "result" | "detail" | "remedy">;
+type Absence = Pick<PathFinding, "result" | "detail" | "remedy" | "commands">;
 type Probes = Readonly<Record<Probe, Endpoint | Absence>>;
 
 export async function checkTraffic(
@@ -58,7 +61,7 @@ export async function checkTraffic(
       hint: "run cocoon-net doctor",
     });
   const file = withSettings(await readServedPool(config.poolFile), config);
-  const mtu = mtuIn(await runIp(nodeNamespace, "link", "show", "dev", bridge));
+  const mtu = (await readLinks(bridge))[0]?.mtu ?? 0;
   const gateways = blocksOf(file).map(({ gateway }) => gateway);
   const isLeased = (ip: Ip) =>
     client.address(ip).then(
@@ -73,12 +76,12 @@ export async function checkTraffic(
       "ip" in guest ? { namespace: nodeNamespace, ip: gatewayOf(file, guest.ip), mtu } : guest;
     const far = name.to === "gateway" || name.to === "target" ? undefined : probes[name.to];
     const source = name.from === "node" ? node(far ?? probes.vm) : probes[name.from];
-    if (!("ip" in source)) return pathFinding(name, source.result, source.detail, source.remedy);
+    if (!("ip" in source)) return { ...pathFinding(name, source.result, ""), ...source };
     const destination = far ??
       (name.to === "target" ? target : undefined) ?? { ip: gatewayOf(file, source.ip) };
     if (!("ip" in destination))
-      return pathFinding(name, destination.result, destination.detail, destination.remedy);
-    return { ...name, source, destination };
+      return { ...pathFinding(name, destination.result, ""), ...destination };
+    return { ...name, source, destination, gateway: gatewayOf(file, source.ip) };
   };
   const rows = [...LOCAL_PATHS, ...(target === undefined ? [] : TARGET_PATHS)].map(resolve);
   const paths = rows.filter((row) => "source" in row);
@@ -86,7 +89,16 @@ export async function checkTraffic(
     (["pod", "vm"] as const).flatMap((from) => {
       const source = probes[from];
       return "ip" in source
-        ? [{ from, to: "gateway", source, destination: { ip: peer.ip }, peer } as const]
+        ? [
+            {
+              from,
+              to: "gateway",
+              source,
+              destination: { ip: peer.ip },
+              gateway: gatewayOf(file, source.ip),
+              peer,
+            } as const,
+          ]
         : [];
     }),
   );
@@ -126,15 +138,11 @@ async function attachProbes(
       return await how(undo);
     } catch (thrown) {
       if (hasCode(thrown, "permission-denied")) throw thrown;
-      const rule =
-        thrown instanceof NoDhcpAnswer
-          ? await untracedRule([dhcpRequest(network.bridge)])
-          : undefined;
-      const detail = `${name} got no address: ${asError(thrown).message}${rule === undefined ? "" : `: ${rule.text}`}`;
+      const rule = thrown instanceof NoDhcpAnswer ? await dhcpObstacle(network.bridge) : undefined;
+      const detail = `${name} got no address: ${asError(thrown).message}${rule === undefined ? "" : `: ${rule.why}`}`;
       const remedy =
-        rule?.remedy ??
-        (toBrokerError(thrown).hint || "run cocoon-net status and cocoon-net doctor");
-      return { result: "fails", detail, remedy };
+        rule?.next ?? (toBrokerError(thrown).hint || "run cocoon-net status and cocoon-net doctor");
+      return { result: "fails", detail, remedy, commands: rule?.commands ?? [] };
     }
   }
   const [vm, pod, vm2] = await Promise.all([
@@ -151,6 +159,11 @@ async function attachProbes(
     attach("vm2", (undo) => attachVm(network, undo)),
   ]);
   return { vm, pod, vm2 };
+}
+
+async function dhcpObstacle(bridge: string): Suspicion {
+  const [link] = await readLinks(bridge);
+  return (link && spanningTree(link)) ?? untracedRule(dhcpRequest(bridge), false);
 }
 
 async function blockingSettings(
@@ -182,7 +195,7 @@ async function blockingSettings(
 }
 
 /** Reads HOST:PORT. The node resolves a name. */
-async function resolveTarget(text: string): Promise<Remote> {
+export async function resolveTarget(text: string): Promise<Remote> {
   const refuse = (reason: string) =>
     new BrokerError("invalid-request", `--to ${text}: ${reason}`, {
       hint: "name an IPv4 server that VMs should reach, such as --to 192.0.2.10:443",

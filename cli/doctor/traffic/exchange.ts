@@ -4,6 +4,7 @@ import { randomInt } from "node:crypto";
 import type { Ip } from "#core/address/address.ts";
 import type { Millis } from "#core/time.ts";
 import type { Namespace } from "./namespace.ts";
+import { ECHO_REPLY, ECHO_REQUEST } from "./packet.ts";
 import { type Protocol, Socket, type SocketError, poll } from "./socket.ts";
 
 /** An end that this process controls: a probe, or the node. */
@@ -11,6 +12,8 @@ export interface Endpoint {
   readonly namespace: Namespace;
   readonly ip: Ip;
   readonly mtu: number;
+  /** A probe's bridge port. */
+  readonly link?: string | undefined;
 }
 /** An end that answers by itself: the gateway, or a server at `port`. */
 export interface Remote {
@@ -20,6 +23,8 @@ export interface Remote {
 
 export interface Exchange {
   readonly protocol: Protocol;
+  /** The sender's port, or the ping's identifier. Chosen freely when absent. */
+  readonly port?: number;
   /** Bytes of the whole IP packet. Absent for a small one. */
   readonly size?: number;
 }
@@ -37,7 +42,6 @@ export const NO_ANSWER: SocketError = "ETIMEDOUT";
 /** IPv4 and either UDP or ICMP. */
 const HEADER_BYTES = 28;
 const SMALL = 64;
-const [ECHO_REPLY, ECHO_REQUEST] = [0, 8];
 /** Each router on the way may report a smaller MTU. */
 const MTU_TRIES = 4;
 
@@ -50,7 +54,7 @@ export async function exchange(
   tries = MTU_TRIES,
 ): Promise<Outcome> {
   const run = { tcp: handshake, udp: echo, icmp: ping }[what.protocol];
-  const result = await run(from, to, limit, (what.size ?? SMALL) - HEADER_BYTES);
+  const result = await run(from, to, limit, (what.size ?? SMALL) - HEADER_BYTES, what.port);
   if (result.error !== "EMSGSIZE" || tries === 1) return { ...what, ...result };
   // A small ping is repeated too, because every ICMP socket receives the report about a large one.
   const smaller = what.size === undefined ? {} : { size: Math.min(what.size, pathMtu(from, to)) };
@@ -68,12 +72,18 @@ type Result = Pick<Outcome, "port" | "serverPort" | "error">;
 const errorIn = (answer: unknown): SocketError | undefined =>
   typeof answer === "string" ? answer : answer === undefined ? NO_ANSWER : undefined;
 
-async function handshake(from: Endpoint, to: Endpoint | Remote, limit: Millis): Promise<Result> {
+async function handshake(
+  from: Endpoint,
+  to: Endpoint | Remote,
+  limit: Millis,
+  _bytes: number,
+  wanted?: number,
+): Promise<Result> {
   using server = "namespace" in to ? new Socket(to.namespace, "tcp") : undefined;
   const target = { ip: to.ip, port: server?.bind() ?? ("port" in to ? to.port : 0) };
   server?.listen();
   using client = new Socket(from.namespace, "tcp", "resetOnClose");
-  const port = client.bind();
+  const port = client.bind(wanted);
   return {
     port,
     serverPort: target.port,
@@ -86,11 +96,12 @@ async function echo(
   to: Endpoint | Remote,
   limit: Millis,
   bytes: number,
+  wanted?: number,
 ): Promise<Result> {
   if (!("namespace" in to)) throw new Error("UDP needs a probe at both ends");
   using server = new Socket(to.namespace, "udp", "dontFragment");
   using client = new Socket(from.namespace, "udp", "dontFragment");
-  const [target, port] = [{ ip: to.ip, port: server.bind() }, client.bind()];
+  const [target, port] = [{ ip: to.ip, port: server.bind() }, client.bind(wanted)];
   // Only a connected socket reports ICMP errors.
   client.connect(target);
   const answer =
@@ -103,9 +114,14 @@ async function echo(
   return { port, serverPort: target.port, error: errorIn(answer) };
 }
 
-async function ping(from: Endpoint, { ip }: Remote, limit: Millis, bytes: number): Promise<Result> {
+async function ping(
+  from: Endpoint,
+  { ip }: Remote,
+  limit: Millis,
+  bytes: number,
+  id = randomInt(1, 0x8000),
+): Promise<Result> {
   using socket = new Socket(from.namespace, "icmp", "dontFragment");
-  const id = randomInt(1, 0x8000);
   const request = Buffer.alloc(8 + bytes);
   request.writeUInt8(ECHO_REQUEST, 0);
   // The checksum: every other word is zero, and this sum has no carry.

@@ -1,6 +1,6 @@
 // Network namespaces without a name. Only this process holds them, so the kernel removes them and their links when it ends.
 
-import { closeSync, openSync } from "node:fs";
+import { closeSync, constants, openSync } from "node:fs";
 import koffi from "koffi";
 import { runCommand } from "#broker/linux/command.ts";
 import { BrokerError } from "#core/errors.ts";
@@ -23,11 +23,19 @@ export interface NewNamespace extends Namespace, Disposable {
 
 export const nodeNamespace: Namespace = { inside: (work) => work() };
 
-export function createNamespace(): NewNamespace {
-  const file = visit(
-    () => unshare(CLONE_NEWNET),
-    () => openSync(OWN, "r"),
+export const createNamespace = (): NewNamespace =>
+  namespaceOf(
+    visit(
+      () => unshare(CLONE_NEWNET),
+      () => openSync(OWN, "r"),
+    ),
   );
+
+/** An existing namespace, such as a container's. */
+export const openNamespace = (path: string): NewNamespace =>
+  namespaceOf(openSync(path, constants.O_RDONLY | constants.O_NONBLOCK));
+
+function namespaceOf(file: number): NewNamespace {
   return {
     path: `/proc/${process.pid}/fd/${file}`,
     inside: (work) => visit(() => setns(file, CLONE_NEWNET), work),

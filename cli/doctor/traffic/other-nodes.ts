@@ -5,7 +5,7 @@ import { containsIp, formatPrefix } from "#core/address/prefix.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { readNodes } from "#cluster/read-nodes.ts";
 import type { PeerGateway } from "./paths.ts";
-import { type PathFinding, pathFinding } from "./test-paths.ts";
+import { type PathFinding, pathFinding } from "./path-finding.ts";
 
 /** Each is pinged by two probes, all at once. */
 const MAX_NODES = 32;
@@ -40,7 +40,7 @@ export async function otherNodes(central: CentralStore, own: string): Promise<Ot
     left === 0
       ? "the cluster has no other node"
       : `${left} of ${others.length} nodes are not tested: a run takes ${MAX_NODES} at random, and only those on platform local with a recorded address`,
-    "to test a VM of another node, pass --to HOST:PORT",
   );
-  return { gateways, skipped: [{ ...finding, check: "other nodes", node: "other nodes" }] };
+  const remedy = "to test a VM of another node, pass --to HOST:PORT";
+  return { gateways, skipped: [{ ...finding, remedy, check: "other nodes", node: "other nodes" }] };
 }

@@ -3,6 +3,7 @@
 import type { Ip } from "#core/address/address.ts";
 import { type Prefix, containsIp } from "#core/address/prefix.ts";
 import type { Endpoint, Exchange, Outcome, Remote } from "./exchange.ts";
+import type { Flow } from "./journey.ts";
 
 export type Probe = "pod" | "vm" | "vm2";
 export interface PathName {
@@ -11,6 +12,8 @@ export interface PathName {
 }
 export interface Path extends PathName {
   readonly source: Endpoint;
+  /** The gateway of the source. */
+  readonly gateway: Ip;
   readonly destination: Endpoint | Remote;
   /** Set where the destination is another node's gateway. */
   readonly peer?: PeerGateway;
@@ -101,7 +104,7 @@ export function isClosedNodePort(
   return nodePorts !== undefined && !nodePorts.some(isOpen);
 }
 
-export function describeExchange({ protocol, size }: Exchange): string {
+export function describeExchange({ protocol, size }: Pick<Flow, "protocol" | "size">): string {
   const name = protocol === "icmp" ? "ping" : protocol.toUpperCase();
   return size === undefined ? name : `${name} of ${size} bytes`;
 }

@@ -3,13 +3,14 @@
 import { execFile } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import * as z from "zod/mini";
+import { readLinks } from "#broker/linux/link-facts.ts";
 import { findPlugin } from "#conflist/plugin-folders.ts";
 import { ipFamily, parseIp } from "#core/address/address.ts";
 import { asError } from "#core/errors.ts";
 import { PROBE_CONTAINER } from "#core/ledger/probe.ts";
 import { SECOND } from "#core/time.ts";
 import type { Endpoint } from "./exchange.ts";
-import { createNamespace, runIp } from "./namespace.ts";
+import { createNamespace } from "./namespace.ts";
 
 /** Only a plugin that hangs reaches this. On a busy node a sound one can take seconds. */
 const PLUGIN_LIMIT = 20 * SECOND;
@@ -51,11 +52,10 @@ export async function attachPod(
     .ips.map(({ address }) => parseIp(address.replace(/\/.*/, "")))
     .find((one) => one !== undefined && ipFamily(one) === 4);
   if (ip === undefined) throw new Error("the plugins returned no IPv4 address");
-  return { namespace, ip, mtu: mtuIn(await runIp(namespace, "link", "show", "dev", "eth0")) };
+  const [eth0] = await namespace.inside(() => readLinks("eth0"));
+  const port = (await readLinks()).find(({ ifindex }) => ifindex === eth0?.link_index);
+  return { namespace, ip, mtu: eth0?.mtu ?? 0, link: port?.ifname };
 }
-
-/** From the output of `ip link show`. */
-export const mtuIn = (link: string): number => Number(/ mtu (\d+)/.exec(link)?.[1]);
 
 const ignore = (): void => undefined;
 

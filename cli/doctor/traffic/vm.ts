@@ -51,7 +51,7 @@ export async function attachVm(network: VmNetwork, undo: AsyncDisposableStack): 
     client.release(ack);
     await poll(SECOND, async () => ((await network.isLeased(ip)) ? undefined : true));
   });
-  return { namespace, ip, mtu: await configure(namespace, ip, ack) };
+  return { namespace, ip, mtu: await configure(namespace, ip, ack), link: port };
 }
 
 /** Returns the MTU. Classless routes replace the router option (RFC 3442). */

@@ -17,7 +17,7 @@ const nic = { nic: "eth1", state: "up" as const, addresses: [], managers: [] };
 const dropped = {
   what: "packets",
   where: "hook input, table inet guard, chain in: drop",
-  remedy: "let them pass",
+  remedy: { next: "let them pass", commands: [] },
 };
 const withNic = (change: object) => ({
   uplinks: { ...uplinks, secondary: [{ ...nic, ...change }] },

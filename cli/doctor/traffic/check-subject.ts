@@ -1,0 +1,94 @@
+// doctor --traffic SUBJECT: finds the running VM or pod that the subject names, and tests or watches each of its addresses.
+
+import type { ApiClient } from "#api/client.ts";
+import { readLinks } from "#broker/linux/link-facts.ts";
+import { gatewayOf, managesIptables, readServedPool } from "#broker/setup/node-pool.ts";
+import type { Config } from "#config/load.ts";
+import { ip as toIp, ipFamily } from "#core/address/address.ts";
+import { BrokerError } from "#core/errors.ts";
+import { shellWord } from "#core/shell-word.ts";
+import { checkGuest } from "./check-guest.ts";
+import { resolveTarget } from "./check-traffic.ts";
+import type { PathFinding } from "./path-finding.ts";
+import { type RunningGuest, findGuest } from "./running-guest.ts";
+import { watchGuest } from "./watch.ts";
+
+/** Addresses are tested one after the other, and each may take 1.5 s. */
+const MAX_ADDRESSES = 3;
+
+export interface SubjectTest {
+  readonly subject: string;
+  readonly to?: string | undefined;
+  /** Seconds. */
+  readonly watch?: number | undefined;
+  readonly signal: AbortSignal;
+}
+
+export async function checkSubject(
+  config: Config,
+  client: ApiClient,
+  test: SubjectTest,
+): Promise<readonly PathFinding[]> {
+  const target = test.to === undefined ? undefined : await resolveTarget(test.to);
+  const [status, file, links] = await Promise.all([
+    client.status(),
+    readServedPool(config.poolFile),
+    readLinks(),
+  ]);
+  const bridge = links.find(({ ifname }) => ifname === status.bridge);
+  if (bridge === undefined)
+    throw new BrokerError("not-ready", `there is no bridge ${status.bridge} here`, {
+      hint: "run cocoon-net doctor on the node",
+    });
+  const guests = await guestsOf(client, test, bridge.ifname);
+  const findings: PathFinding[] = [];
+  for (const guest of guests) {
+    const network = {
+      bridge,
+      gateway: gatewayOf(file, guest.ip),
+      target,
+      usesNat: managesIptables(file, config),
+    };
+    findings.push(
+      ...(test.watch === undefined
+        ? await checkGuest(guest, network)
+        : await watchGuest(guest, network, test.watch, test.signal)),
+    );
+  }
+  return findings;
+}
+
+async function guestsOf(
+  client: ApiClient,
+  { subject, watch }: SubjectTest,
+  bridge: string,
+): Promise<readonly RunningGuest[]> {
+  const { holdings } = await client.history({ subject, only: "holdings" });
+  const held = holdings
+    .filter(({ ended }) => ended === undefined)
+    .map(({ ip }) => toIp(ip))
+    .filter((ip) => ipFamily(ip) === 4);
+  if (held.length > (watch === undefined ? MAX_ADDRESSES : 1))
+    throw new BrokerError(
+      "invalid-request",
+      `${subject} names ${held.length} addresses: ${held.join(", ")}`,
+      {
+        hint: `name one of them: cocoon-net doctor --traffic ${held[0]}`,
+      },
+    );
+  const found = await Promise.all(
+    held.map(async (ip) => {
+      const { lease } = await client.address(ip);
+      return lease && findGuest(lease, bridge);
+    }),
+  );
+  const guests = found.filter((guest) => guest !== undefined);
+  if (guests.length > 0) return guests;
+  const reason =
+    held.length === 0
+      ? "has no IPv4 lease on this node"
+      : "has a lease, but no port on this node: it is not running";
+  throw new BrokerError("unknown-lease", `${subject} ${reason}`, {
+    hint: `cocoon-net why ${shellWord(subject)}`,
+  });
+}

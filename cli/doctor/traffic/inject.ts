@@ -1,0 +1,133 @@
+// Makes frames arrive on a link as if its far end had sent them. A hypervisor holds a VM's tap, so the host cannot write into it.
+
+import { randomBytes } from "node:crypto";
+import { runCommand } from "#broker/linux/command.ts";
+import { interfaceIndex, socketCalls } from "#broker/linux/libc.ts";
+import { sendArp } from "#broker/linux/packets/arp-scan.ts";
+import { closeSocket, linkAddress, openFrameSocket } from "#broker/linux/packets/dhcp-libc.ts";
+import { type Mac, ipv4ToUint, macFromBytes, macToBytes } from "#core/address/address.ts";
+import { ETHER_TYPES } from "./capture.ts";
+import { type Flow, INJECTOR } from "./journey.ts";
+import { createNamespace, nodeNamespace, runIp } from "./namespace.ts";
+import { ECHO_REQUEST, PROTOCOLS, TCP_FLAGS } from "./packet.ts";
+
+/** Marks our TCP segments for the rule that holds them back. */
+export const SEQUENCE = 0x636f_636f;
+const LARGEST_MTU = "65535";
+
+export interface Injector extends AsyncDisposable {
+  /** `to` is the frame's destination. Without it, the frame is for the link's own IP stack. */
+  send(flow: Flow, to?: Mac, flag?: keyof typeof TCP_FLAGS): void;
+}
+
+/**
+ * A veth whose tc filter redirects frames from `mac` into the link. It ends with the namespace of its peer, which only this
+ * process holds. Throws where tc or the kernel's act_mirred is missing.
+ */
+export async function openInjector(link: string, mac: Mac): Promise<Injector> {
+  await using undo = new AsyncDisposableStack();
+  const namespace = undo.use(createNamespace());
+  const name = INJECTOR + randomBytes(4).toString("hex");
+  const own = macFromBytes(Buffer.concat([Buffer.of(0x02), randomBytes(5)]));
+  const peer = ["peer", "eth0", "mtu", LARGEST_MTU, "netns", namespace.path];
+  await runIp(
+    nodeNamespace,
+    "link",
+    "add",
+    name,
+    "address",
+    own,
+    "mtu",
+    LARGEST_MTU,
+    "up",
+    "type",
+    "veth",
+    ...peer,
+  );
+  undo.defer(async () => void (await runIp(nodeNamespace, "link", "del", name).catch(() => "")));
+  const redirect = ["action", "mirred", "ingress", "redirect", "dev", link];
+  await Promise.all([
+    runCommand("tc", ["qdisc", "add", "dev", name, "ingress"]),
+    runIp(namespace, "link", "set", "eth0", "up"),
+  ]);
+  await runCommand("tc", [
+    "filter",
+    "add",
+    "dev",
+    name,
+    "ingress",
+    "u32",
+    "match",
+    "ether",
+    "src",
+    mac,
+    ...redirect,
+  ]);
+  const [fd, index = 0] = namespace.inside(
+    () => [openFrameSocket(), interfaceIndex("eth0")] as const,
+  );
+  undo.adopt(fd, closeSocket);
+  const kept = undo.move();
+  return {
+    send(flow, to = own, flag = "syn") {
+      if (flow.protocol === "arp")
+        return void sendArp(fd, index, {
+          sender: { mac, ip: flow.from.ip },
+          target: { ip: flow.to.ip },
+        });
+      const type = Buffer.of(ETHER_TYPES.ip >> 8, 0);
+      const frame = Buffer.concat([macToBytes(to), macToBytes(mac), type, datagram(flow, flag)]);
+      const address = linkAddress(index, ETHER_TYPES.ip);
+      socketCalls.sendto(fd, frame, frame.length, 0, address, address.length);
+    },
+    [Symbol.asyncDispose]: () => kept.disposeAsync(),
+  };
+}
+
+/** A ping (RFC 792), or a TCP segment without data (RFC 9293). */
+function datagram(
+  { from, to, protocol, port, serverPort, size = 40 }: Flow,
+  flag: keyof typeof TCP_FLAGS,
+): Buffer {
+  const bytes = Buffer.alloc(size);
+  const [header, body] = [bytes.subarray(0, 20), bytes.subarray(20)];
+  // Version 4, "don't fragment" and a TTL of 64.
+  header.set([
+    0x45,
+    0,
+    size >> 8,
+    size,
+    port >> 8,
+    port,
+    0x40,
+    0,
+    64,
+    PROTOCOLS[protocol === "tcp" ? "tcp" : "icmp"],
+  ]);
+  header.writeUInt32BE(ipv4ToUint(from.ip), 12);
+  header.writeUInt32BE(ipv4ToUint(to.ip), 16);
+  header.writeUInt16BE(checksum(header), 10);
+  if (protocol === "tcp") {
+    body.set([port >> 8, port, serverPort >> 8, serverPort]);
+    // The SYN has taken one number.
+    body.writeUInt32BE(SEQUENCE + (flag === "syn" ? 0 : 1), 4);
+    body.set([0x50, TCP_FLAGS[flag], 0xff, 0xff], 12);
+    const pseudoHeader = Buffer.concat([
+      header.subarray(12),
+      Buffer.of(0, PROTOCOLS.tcp, 0, body.length),
+    ]);
+    body.writeUInt16BE(checksum(Buffer.concat([pseudoHeader, body])), 16);
+  } else {
+    body.set([ECHO_REQUEST, 0, 0, 0, port >> 8, port]);
+    body.writeUInt16BE(checksum(body), 2);
+  }
+  return bytes;
+}
+
+/** RFC 1071. An odd last byte must be zero. */
+function checksum(bytes: Buffer): number {
+  let sum = 0;
+  for (let at = 0; at + 1 < bytes.length; at += 2) sum += bytes.readUInt16BE(at);
+  while (sum > 0xffff) sum = (sum & 0xffff) + (sum >>> 16);
+  return ~sum & 0xffff;
+}
