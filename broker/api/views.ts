@@ -3,6 +3,7 @@
 import { assignedNameOf } from "#core/ledger/lease-name.ts";
 import { type Ip, type Mac, ipToNumber } from "#core/address/address.ts";
 import { countQuarantined, isHandedOver } from "#core/ledger/handed-over.ts";
+import { isServed, leasePoolOf } from "#core/ledger/static-hosts.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { type Lease, type Owner, describeOwner } from "#core/ledger/lease.ts";
 import { idleReservations } from "#core/decide/capacity.ts";
@@ -10,7 +11,7 @@ import { describeReservation } from "#core/ledger/reservations.ts";
 import { isFloating } from "#core/ledger/static-lease.ts";
 import { type VmState, vmNameOf } from "#core/ledger/vm.ts";
 import type { Offer } from "#core/ledger/offers.ts";
-import { isOfPool, poolSize } from "#core/space/pool.ts";
+import { poolSize } from "#core/space/pool.ts";
 import { formatPrefix, prefixLast } from "#core/address/prefix.ts";
 import type { Pool } from "#core/address/range.ts";
 import type { Millis } from "#core/time.ts";
@@ -149,21 +150,21 @@ export function addressView(
   if (lease !== undefined && isHandedOver(ledger, pool, lease))
     return { ip, excluded: HANDED_OVER };
   const offer = standingOffer(ledger, ip);
-  const excluded = lease === undefined ? exclusion(pool, ip) : undefined;
+  const excluded =
+    lease === undefined && !isServed(ledger, pool, ip) ? exclusion(pool, ip) : undefined;
   const shown =
     offer === undefined
       ? lease && leaseView(ledger, lease, ahead, portOf, stateOf)
       : offerView(offer, pool, ahead, portOf);
   return {
     ip,
-    ...(excluded === undefined ? { pool: lease?.pool ?? pool.name } : { excluded }),
+    ...(excluded === undefined ? { pool: lease?.pool ?? leasePoolOf(pool, ip) } : { excluded }),
     reservedFor: reservedFor(ledger, ip),
     ...(shown === undefined ? {} : { lease: shown }),
   };
 }
 
-function exclusion(pool: Pool, ip: Ip): string | undefined {
-  if (isOfPool(pool, ip)) return undefined;
+function exclusion(pool: Pool, ip: Ip): string {
   for (const { gateway, subnet } of pool.sets.flat()) {
     if (ip === gateway) return "gateway";
     const value = ipToNumber(ip);

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { createReservationHandlers } from "#broker/api/reservation-handlers.ts";
-import { poolView } from "#broker/api/views.ts";
+import { addressView, poolView } from "#broker/api/views.ts";
 import { assigned } from "#broker/cni/result.ts";
 import { decodeRecord, encodeRecord } from "#broker/stores/record-codec.ts";
 import { inheritedRecords } from "#cluster/takeover/inherited-leases.ts";
@@ -45,6 +45,7 @@ test("a static host gets and renews its address, and uses up nothing of the pool
   const node = await staticNode();
   expect(await node.request(2, HOST, "init-reboot")).toBe("refused");
   await node.reserve({ ip: HOST, mac: mac(1), vm: "dns" });
+  expect(addressView(node.ledger, pool, HOST, 0)).toMatchObject({ pool: "static" });
   expect(await node.request(2, HOST, "init-reboot")).toBe("refused");
   expect(await node.boot(1)).toBe(HOST);
   expect(await node.request(1, HOST, "renewing")).toBe("bound");
