@@ -7,10 +7,8 @@ import { decideHandOver } from "#core/decide/hand-over.ts";
 import { inWords } from "#core/errors.ts";
 import type { LinkWitness } from "#core/ports.ts";
 import { isOfPool } from "#core/space/pool.ts";
-import { servedBlocks } from "#core/holdings/holdings.ts";
+import { type Holdings, servedBlocks } from "#core/holdings/holdings.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
-import type { PoolFile } from "#state/pool-file.ts";
-import { holdingsOf } from "#state/pool-holdings.ts";
 import type { MovesLedger } from "#broker/moves/address-steps.ts";
 
 export interface LinkChecks {
@@ -22,18 +20,18 @@ export interface LinkChecks {
 
 interface Options {
   readonly link: LinkWitness;
-  readonly recorded: PoolFile;
+  readonly holdings: Holdings;
   readonly pool: Pool;
-  readonly services: { readonly leasing: MovesLedger };
-  readonly telemetry: Pick<Telemetry, "log">;
+  readonly leasing: MovesLedger;
+  readonly log: Pick<Telemetry["log"], "warn">;
   /** This machine's own address. */
   readonly address: () => string | undefined;
 }
 
 export function linkChecks(options: Options): LinkChecks {
-  const { link, recorded, pool, services, telemetry } = options;
+  const { link, holdings, pool, leasing, log } = options;
   function unasked(thrown: unknown): undefined {
-    telemetry.log.warn(`cannot ask the other nodes by ARP: ${inWords(thrown)}`);
+    log.warn(`cannot ask the other nodes by ARP: ${inWords(thrown)}`);
   }
 
   function* servedIn(block: Prefix): Generator<Ip> {
@@ -46,18 +44,18 @@ export function linkChecks(options: Options): LinkChecks {
       const address = parseIp(before ?? "");
       if (address === undefined || (!isNewBoot && address === options.address())) return undefined;
       // The gateway alone proves nothing: a node that serves a moved address has it too.
-      const mac = await link.holderOf([address, recorded.gateway]).catch(unasked);
+      const mac = await link.holderOf([address, holdings.first.gateway]).catch(unasked);
       return mac && `the machine ${mac} has its address ${address} and its gateway`;
     },
     async endMoved() {
-      const blocks = servedBlocks(holdingsOf(recorded)).map(({ subnet, gateway }) => ({
+      const blocks = servedBlocks(holdings).map(({ subnet, gateway }) => ({
         gateway,
         addresses: () => servedIn(subnet),
       }));
       const moved = (await link.hosted(blocks).catch(unasked)) ?? [];
       for (const ip of moved) {
-        telemetry.log.warn(`another node serves ${ip}, so this node's state is an old copy`);
-        await services.leasing.submit("REUSE", (ledger, now) => decideHandOver(ledger, ip, now));
+        log.warn(`another node serves ${ip}, so this node's state is an old copy`);
+        await leasing.submit("REUSE", (ledger, now) => decideHandOver(ledger, ip, now));
       }
       return [...moved].length > 0;
     },

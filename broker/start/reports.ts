@@ -10,9 +10,17 @@ import { observe } from "#broker/telemetry/metric-sources.ts";
 import { type ProblemSources, listProblems } from "#broker/telemetry/problems.ts";
 import { unacceptedOffers, watchRefusals } from "#broker/telemetry/refusals.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
-import type { ReadyNode } from "./set-up.ts";
+import type { Cluster } from "./cluster.ts";
+import type { Dhcp } from "./dhcp.ts";
+import type { Network } from "./network.ts";
+import type { Host } from "./open.ts";
 
-export function problemsOf(node: ReadyNode): () => Promise<Problem[]> {
+type ServingNode = Host & Network & { readonly cluster: Cluster; readonly dhcp: Dhcp };
+
+export function problemsOf(
+  node: Host,
+  cluster: () => ProblemSources["cluster"],
+): () => Promise<Problem[]> {
   const { health, history, served, clock } = node;
   const { ledger } = node.services;
   const refused = watchRefusals(
@@ -32,7 +40,7 @@ export function problemsOf(node: ReadyNode): () => Promise<Problem[]> {
         node.config.kubernetes,
       ),
       isGrowing: provisioningOf(served.recorded)?.growing === true,
-      cluster: node.cluster.membership?.view(),
+      cluster: cluster(),
       refused: [
         ...refused(),
         ...unacceptedOffers(ledger.offers.all(), node.services.guards.portOf, clock.now()),
@@ -57,7 +65,7 @@ export const gaugesOf = ({
   dhcp,
   health,
   ...node
-}: ReadyNode): ReturnType<typeof observe> =>
+}: ServingNode): ReturnType<typeof observe> =>
   observe({
     since: since + clock.ahead(),
     isGrowing: provisioningOf(node.served.recorded)?.growing === true,
@@ -72,7 +80,7 @@ export const gaugesOf = ({
   });
 
 export async function reportOf(
-  node: ReadyNode,
+  node: ServingNode,
   problems: () => Promise<Problem[]>,
 ): Promise<Omit<StatusAnswer, "serving" | "notServing" | "pool" | "pools">> {
   const { config, poolFile, bootId, since, clock, health, services } = node;

@@ -18,19 +18,18 @@ import { usageOf } from "#broker/reconcile/usage.ts";
 import { type Task, runTasks } from "#broker/task.ts";
 import { registerProblems } from "#broker/telemetry/problem-metrics.ts";
 import { whileItLasts } from "#broker/problems.ts";
+import { withClusterNames } from "#broker/moves/cluster-reservations.ts";
 import { parseListen } from "#config/value-kinds.ts";
 import { webListenerOf } from "#config/web-settings.ts";
-import { gaugesOf, problemsOf, reportOf } from "./reports.ts";
+import { gaugesOf, reportOf } from "./reports.ts";
 import { type ReadyNode, watchKernel } from "./set-up.ts";
 
 /** Resolves when the signal has aborted and every task has ended; rejects when one fails. */
 export async function serve(node: ReadyNode, signal: AbortSignal): Promise<void> {
-  const { config, health, telemetry, notifier } = node;
+  const { config, health, telemetry, notifier, problems } = node;
   const { metrics, log } = telemetry;
   await using listeners = new AsyncDisposableStack();
   const onError = (error: BrokerError) => log.error({ code: error.code }, error.message);
-  const problems = problemsOf(node);
-  health.problems = problems;
   const handlers = handlersOf(node, problems);
   registerProblems(metrics.registry, problems, () => node.history.forecast());
   metrics.observe(() => gaugesOf(node));
@@ -75,19 +74,20 @@ function handlersOf(
   node: ReadyNode,
   problems: () => Promise<Problem[]>,
 ): Parameters<typeof startApiServer>[0]["handlers"] {
-  const { services, cluster, routes } = node;
+  const { services, cluster, blockChanges, routes } = node;
   const { leasing, guards, cocoon } = services;
   const parts = { ...node, ...services };
   const findings = { ...parts, moment: () => leasing.moment(), portOf: guards.seenOn };
   return {
-    addBlock: cluster.addBlock,
-    removeBlock: cluster.removeBlock,
+    addBlock: blockChanges.add,
+    removeBlock: blockChanges.remove,
     settings: () => [...node.served.settings()],
     history: (query) => node.history.query(query),
     ...createApiHandlers({
       ...parts,
-      reservations: node.cluster.reservations(
+      reservations: withClusterNames(
         createReservationHandlers({ ...parts, hasVmNames: () => cocoon.isAvailable }),
+        cluster.membership?.moving.reservations,
       ),
       fsck: node.repair.fsck,
       portOf: guards.portOf,

@@ -10,18 +10,20 @@ import { watchFolders } from "#broker/linux/evidence/folder-watch.ts";
 import { trimHeap } from "#broker/linux/libc.ts";
 import { type KernelChange, openWatch } from "#broker/linux/netlink/watch.ts";
 import { processMemoryKeeper } from "#broker/process/gc.ts";
-import { createAddressOwner } from "#broker/addresses/owner.ts";
 import { createConflists } from "#broker/setup/conflist-keeper.ts";
 import { gatewayOf } from "#broker/setup/node-pool.ts";
 import type { Task } from "#broker/task.ts";
 import { type Allocators, createAllocators } from "./assemble.ts";
-import { wireCluster } from "./cluster.ts";
+import { type Blocks, ownAddresses, wireBlocks } from "./blocks.ts";
+import { type Cluster, wireCluster } from "./cluster.ts";
 import { type Dhcp, openDhcp } from "./dhcp.ts";
 import { type Network, setUpNetwork } from "./network.ts";
 import type { Host } from "./open.ts";
 import { type Repair, wireRepair } from "./repair.ts";
+import { problemsOf } from "./reports.ts";
 import { followVmRecords, siteOf } from "./vm-records.ts";
 import { problemOf } from "#core/problems/table.ts";
+import type { Problem } from "#api/problems.ts";
 
 /** Changes that concern the secondary NICs' routing. */
 const UPLINKS = ["link", "route", "rule"] as const;
@@ -29,7 +31,9 @@ const UPLINKS = ["link", "route", "rule"] as const;
 /** A node that is set up. */
 export interface ReadyNode extends Host, Network, Allocators {
   readonly repair: Repair;
-  readonly cluster: Awaited<ReturnType<typeof wireCluster>>;
+  readonly cluster: Cluster;
+  readonly blockChanges: Blocks;
+  readonly problems: () => Promise<Problem[]>;
   readonly dhcp: Dhcp;
   readonly conflists: Keeper;
   readonly whoHas: ReturnType<typeof bridgeQuestion>;
@@ -38,7 +42,7 @@ export interface ReadyNode extends Host, Network, Allocators {
 }
 
 export async function setUp(host: Host): Promise<ReadyNode> {
-  const { config, services, served, netlink, clock, signal } = host;
+  const { config, services, served, netlink, clock } = host;
   const { guards, mirroring } = services;
   host.notifier.status("setting up the node");
   const network = await setUpNetwork(host);
@@ -49,13 +53,17 @@ export async function setUp(host: Host): Promise<ReadyNode> {
     gatewayOf: (ip) => gatewayOf(served.recorded, ip),
   });
   const owner = ownAddresses(host, network);
-  const cluster = await wireCluster({ ...host, ...network, owner }, signal);
-  const allocators = createAllocators(host, services, cluster, () => network.holders.catchUp());
+  const problems = problemsOf(host, () => membership?.view());
+  const cluster: Cluster = await wireCluster(host, network.peerRoutes, owner, problems);
+  const { membership } = cluster;
+  const blockChanges = wireBlocks(host, owner, membership);
+  const gate = { verdict: host.admission.onNode, elsewhere: membership?.moving };
+  const allocators = createAllocators(host, services, gate, () => network.holders.catchUp());
   const dhcp = await openDhcp(host, network, allocators.vms);
   const conflists = keepConflists(host, network);
   services.onDisagreement(() => {
     repair.routeKeeper.touch();
-    cluster.membership?.restart();
+    membership?.restart();
   });
   const tasks = [
     dhcp.server,
@@ -69,18 +77,22 @@ export async function setUp(host: Host): Promise<ReadyNode> {
     createClockWatch({ clock, mirroring, log: host.telemetry.log }),
     ...repair.tasks,
     followCocoon(host),
-    ...followVmRecords(host, cluster, network),
+    ...followVmRecords(host, { ...gate, membership }, network),
     processMemoryKeeper(trimHeap),
     ...(network.uplinks === undefined ? [] : [network.uplinks]),
+    network.peerRoutes,
     ...cluster.tasks,
+    ...blockChanges.tasks,
   ];
-  const site = siteOf({ ...host, ...network }, cluster.membership);
+  const site = siteOf({ ...host, ...network }, membership);
   return {
     ...host,
     ...network,
     ...allocators,
     repair,
     cluster,
+    blockChanges,
+    problems,
     dhcp,
     conflists,
     whoHas,
@@ -121,22 +133,6 @@ function sweepLeases({ services, kernel, served }: Host): Task {
       }),
   });
 }
-
-const ownAddresses = (host: Host, { keeper, uplinks }: Network) =>
-  createAddressOwner({
-    paths: host.config,
-    addresses: host.addresses,
-    async setUp() {
-      await keeper.apply();
-      // A guest agent's route would deliver to the node what is for its VMs.
-      await uplinks?.begin(host.signal);
-    },
-    follow: host.opened.use(watchFolders()).follow,
-    onCommit: host.services.onCommit,
-    health: host.health,
-    log: host.telemetry.log,
-    trouble: host.services.trouble,
-  });
 
 const keepConflists = (host: Host, { mtu }: Network): Keeper =>
   createConflists({

@@ -4,8 +4,7 @@ import type { Prefix } from "#core/address/prefix.ts";
 import { BrokerError } from "#core/errors.ts";
 import { concernsVmRecord } from "#core/ledger/record.ts";
 import type { VmHandlerOptions } from "#broker/api/vm-handlers.ts";
-import type { ClusterPart } from "#broker/cluster/join-cluster.ts";
-import { followVmNames } from "#broker/cluster/vm-names.ts";
+import type { ClusterPart } from "./member.ts";
 import { createRouterVms } from "#broker/guards/router-vms.ts";
 import type { Gate } from "#broker/leasing/gate.ts";
 import { createStaticAddresses } from "#broker/leasing/static-addresses.ts";
@@ -43,13 +42,11 @@ export function followVmRecords(
   served.onChange(() => services.guards.setRoutes(served.config.dhcpRoutes));
   const routes = openSourceRoutes(host.netlink, config.bridge);
   const routers = createRouterVms({ ...host, bridge: services.bridge, grants, routes });
-  const storeLink = config.clusterNames ? gate.membership?.storeLink : undefined;
   const hostsFile = createHostsFile({
     ...services,
     folder: config.hostsPath,
     health,
-    followCluster:
-      storeLink && ((take) => followVmNames(storeLink, served.recorded.nodeName, take)),
+    followCluster: config.clusterNames ? gate.membership?.followVmNames : undefined,
   });
   return [statics, routers, hostsFile];
 }

@@ -27,8 +27,6 @@ export class Health {
   closed = false;
   /** Since when the ledger takes no change, as people read it: ADDs are answered, and all fail. */
   unwritableSince: string | undefined;
-  /** The node's whole list of problems, once the broker serves. */
-  problems: () => Promise<readonly Problem[]> = async () => [];
   ledger: Omit<LoadedLedger, "records"> = { condition: "missing" };
   setup: readonly NodeItem[] = [];
   readonly #warnings = new BoundedMap<

@@ -4,7 +4,7 @@ import { expect } from "vitest";
 import { ip } from "#core/address/address.ts";
 import { Ledger } from "#core/ledger/ledger.ts";
 import type { Platform } from "#core/platforms.ts";
-import { joinCluster } from "#broker/cluster/join-cluster.ts";
+import { joinCluster } from "#broker/start/member.ts";
 import { Health } from "#broker/telemetry/health.ts";
 import { createAdmission } from "#broker/addresses/admission.ts";
 import { loadConfig } from "#config/load.ts";
@@ -61,7 +61,7 @@ export async function joinedNode(
         left: never,
         arrived: never,
       },
-      end: async () => undefined,
+      problems: async () => [],
       clock: { ...systemClock, ahead: () => 0 },
       bootId: BOOT,
       health,

@@ -1,4 +1,4 @@
-// The node's part in its cluster, put together from what the broker has.
+// Wires a node's membership in its cluster. A node without a store does not load this.
 
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
@@ -6,9 +6,10 @@ import { type Prefix, formatPrefix, parsePrefix, singlePrefix } from "#core/addr
 import type { Pool } from "#core/address/range.ts";
 import { isCloud } from "#core/platforms.ts";
 import { API_VERSION, type ClusterStatus } from "#api/contract.ts";
+import type { Problem } from "#api/problems.ts";
 import { asError, inWords } from "#core/errors.ts";
 import { countQuarantined } from "#core/ledger/handed-over.ts";
-import type { Lease } from "#core/ledger/lease.ts";
+import type { Ledger } from "#core/ledger/ledger.ts";
 import { SECOND } from "#core/time.ts";
 import { isOfPool, poolSize } from "#core/space/pool.ts";
 import { furtherPrefixes, hostedAddresses, isInService } from "#core/holdings/holdings.ts";
@@ -25,30 +26,31 @@ import { MEMBER_FILE, readPromises } from "#state/member-file.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
 import { runTasks } from "#broker/task.ts";
-import { checkMachine } from "./clone-check.ts";
-import { LeaseMirror } from "./lease-mirror.ts";
-import { linkChecks } from "./link-checks.ts";
-import { type Membership, createMembership } from "./membership.ts";
-import { copyProblems } from "./problem-copy.ts";
-import { openSelfFence } from "./self-fence.ts";
-import { type SetupSource, copySetup } from "./setup-copy.ts";
-import { StoreLink } from "./store-link.ts";
-import { type Moving, type MovingNode, wireMoves } from "#broker/moves/wire-moves.ts";
+import { checkMachine } from "#broker/cluster/clone-check.ts";
+import { LeaseMirror } from "#broker/cluster/lease-mirror.ts";
+import { linkChecks } from "#broker/cluster/link-checks.ts";
+import { type Membership, createMembership } from "#broker/cluster/membership.ts";
+import { copyProblems } from "#broker/cluster/problem-copy.ts";
+import { openSelfFence } from "#broker/cluster/self-fence.ts";
+import { type SetupSource, copySetup } from "#broker/cluster/setup-copy.ts";
+import { StoreLink } from "#broker/cluster/store-link.ts";
+import { type Moving, type MovingNode, wireMoves } from "./moves.ts";
 import type { Admission } from "#broker/addresses/admission.ts";
+import { endAll } from "#broker/leasing/end-leases.ts";
+import { followVmNames } from "#broker/cluster/vm-names.ts";
 
 export interface ClusterNode extends MovingNode {
   readonly config: MovingNode["config"] & Pick<Config, "stateDir" | "rejoin">;
   /** pool.json as it is served now. */
   readonly served: SetupSource["served"];
-  /** Ends these leases, their routes with them. */
-  end(leases: readonly Lease[]): Promise<void>;
   readonly bootId: string;
   readonly admission: Admission;
+  readonly problems: () => Promise<readonly Problem[]>;
 }
 
 export interface ClusterPart extends Membership {
   readonly moving: Moving;
-  readonly storeLink: StoreLink;
+  readonly followVmNames: (take: Parameters<typeof followVmNames>[2]) => void;
   /** As `status` shows it. */
   view(): ClusterStatus;
   /** What was noted may have been undone: the store is read before it is written to. */
@@ -57,15 +59,15 @@ export interface ClusterPart extends Membership {
 
 /** `address`: where the store is. The start waits briefly for {@link checkMachine}; no request waits for the store. */
 export async function joinCluster(host: ClusterNode, address: string): Promise<ClusterPart> {
-  const { recorded, services, clock, bootId, admission, health, telemetry } = host;
+  const { recorded, served, pool, services, clock, bootId, admission, health, telemetry } = host;
   const { nodeName: node, eniIDs } = recorded;
-  const subnet = parsePrefix(recorded.subnet);
-  if (subnet === undefined)
-    throw new Error(`pool.json was read with the subnet ${recorded.subnet}`);
+  const { ledger, leasing } = services;
+  const holdings = holdingsOf(recorded);
+  const { subnet } = holdings.first;
   const mirror = new LeaseMirror({
-    ledger: services.ledger,
+    ledger,
     node,
-    pool: host.pool,
+    pool,
     now: () => clock.now(),
     ahead: () => clock.ahead(),
     differed: (ip, difference) => telemetry.record({ event: "store.differed", ip, ...difference }),
@@ -96,11 +98,20 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
   const ownAddress = () => ofNic()?.find(({ family }) => family === "IPv4")?.address;
   const machine = await checkMachine({
     ...own,
-    further: furtherOf(recorded, host.pool),
+    further: furtherOf(recorded, pool),
     uuid: await readMachineUuid(),
     cloud,
-    link: host.link && linkChecks({ ...host, link: host.link, address: ownAddress }),
-    serves: (ip) => isOfPool(host.pool, ip),
+    link:
+      host.link &&
+      linkChecks({
+        link: host.link,
+        holdings,
+        pool,
+        leasing,
+        log: telemetry.log,
+        address: ownAddress,
+      }),
+    serves: (ip) => isOfPool(pool, ip),
   });
   const promised = await readPromises(memberFile);
   let { conflict } = promised;
@@ -109,18 +120,15 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
   const joined: Membership["joined"] = () => membership.joined();
   const storeLink = new StoreLink(joined);
   const moving = wireMoves(host, { mirror, selfFence, joined, storeLink });
-  const problems = copyProblems(
-    () => health.problems(),
-    () => membership.touch(),
-  );
-  copySetup(host, storeLink);
+  const problems = copyProblems(host.problems, () => membership.touch());
+  copySetup({ served, services, health }, storeLink);
   const membership: Membership = createMembership({
     ...own,
     machine,
     // A NIC that is unknown equals none of another boot.
     nic: ofNic()?.[0]?.mac ?? bootId,
     address: ownAddress,
-    further: () => furtherOf(host.served.recorded, host.pool),
+    further: () => furtherOf(served.recorded, pool),
     mirror,
     storeLink,
     moves: moving.moves,
@@ -131,7 +139,7 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
       eniIDs: [...eniIDs],
       gateway: recorded.gateway,
       ...machineOf(recorded),
-      ...usageOf(host),
+      ...usageOf(ledger, pool),
       problems: problems.current(),
     }),
     random: Math.random,
@@ -166,8 +174,11 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
       const isNew = selfFence.facts().lost?.code !== "replaced";
       if (!(await selfFence.lost(message, isSetAside))) return false;
       if (isNew) telemetry.record({ event: "node.over", node, reason: message });
-      const { ledger } = services;
-      await host.end([...ledger.leases()].filter(({ ip }) => isServed(ledger, host.pool, ip)));
+      const held = [...ledger.leases()].filter(({ ip }) => isServed(ledger, pool, ip));
+      await endAll(
+        leasing,
+        held.map((lease) => ({ lease })),
+      );
       return host.config.rejoin;
     },
     joined({ epoch }) {
@@ -187,7 +198,7 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
   return {
     ...membership,
     moving,
-    storeLink,
+    followVmNames: (take) => followVmNames(storeLink, node, take),
     run: (signal) =>
       runTasks([membership, problems, ...moving.tasks], signal).catch((thrown: unknown) =>
         Promise.reject(asError(asError(thrown).cause)),
@@ -209,10 +220,7 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
 }
 
 /** As `status` counts on the node, but for offers. */
-const usageOf = ({
-  pool,
-  services: { ledger },
-}: ClusterNode): Pick<NodeRecord, "size" | "used"> => ({
+const usageOf = (ledger: Ledger, pool: Pool): Pick<NodeRecord, "size" | "used"> => ({
   size: Number(pool.sets.reduce((sum, set) => sum + poolSize(set), 0n)),
   used:
     ledger.count(pool.name, "leased") +

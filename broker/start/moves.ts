@@ -12,6 +12,7 @@ import type { Clock, Elsewhere, LinkWitness } from "#core/ports.ts";
 import { isOfPool } from "#core/space/pool.ts";
 import { HOUR } from "#core/time.ts";
 import { problemOf } from "#core/problems/table.ts";
+import { BoundedMap } from "#core/bounded-map.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import { readDepartures } from "#cluster/moves/departures.ts";
 import { readPeer } from "#cluster/peers.ts";
@@ -22,21 +23,21 @@ import type { Keeper } from "#broker/keeper.ts";
 import type { Health, ProblemReport } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
 import type { AddressOwner } from "#broker/addresses/owner.ts";
-import type { MovesLedger } from "./address-steps.ts";
-import { keepClusterNames } from "./cluster-names.ts";
-import type { ClusterReservations } from "./cluster-reservations.ts";
-import { type DepartureList, listDepartures } from "./departures.ts";
-import { addressFetcher } from "./fetch-address.ts";
-import { createFollower } from "./follow-guests.ts";
+import type { Leasing } from "#broker/leasing/writer.ts";
+import { keepClusterNames } from "#broker/moves/cluster-names.ts";
+import type { ClusterReservations } from "#broker/moves/cluster-reservations.ts";
+import { type DepartureList, listDepartures } from "#broker/moves/departures.ts";
+import { addressFetcher } from "#broker/moves/fetch-address.ts";
+import { createFollower } from "#broker/moves/follow-guests.ts";
 import type { Joined } from "#broker/cluster/joined.ts";
 import type { LeaseMirror } from "#broker/cluster/lease-mirror.ts";
-import type { MovePorts } from "./move-ports.ts";
-import { type Moves, createMoves } from "./moves.ts";
-import { ownInCloud } from "./own-in-cloud.ts";
+import type { MovePorts } from "#broker/moves/move-ports.ts";
+import { type Moves, createMoves } from "#broker/moves/moves.ts";
+import { ownInCloud } from "#broker/moves/own-in-cloud.ts";
 import type { PeerFeedOptions } from "#broker/cluster/peer-feed.ts";
 import type { SelfFence } from "#broker/cluster/self-fence.ts";
 import type { StoreLink } from "#broker/cluster/store-link.ts";
-import { watchStrandedVms } from "./stranded-vms.ts";
+import { watchStrandedVms } from "#broker/moves/stranded-vms.ts";
 
 const [MOVED, LATE, MISSING, NOT_FETCHED] = [
   "moved-addresses",
@@ -47,13 +48,13 @@ const [MOVED, LATE, MISSING, NOT_FETCHED] = [
 const MAX_REPORTS = 8;
 
 export interface MovingNode {
-  readonly config: Pick<Config, "follow">;
+  readonly config: Pick<Config, "follow" | "bgp">;
   readonly recorded: PoolFile;
   readonly pool: Pool;
   readonly owner: Pick<AddressOwner, "write" | "settle">;
   readonly services: {
     readonly ledger: Ledger;
-    readonly leasing: MovesLedger;
+    readonly leasing: Leasing;
     onCommit(action: (changes: readonly Change[]) => void): void;
   };
   readonly ports: MovePorts;
@@ -105,7 +106,9 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
   const inCloud = isCloud(recorded.platform);
   const fetch = addressFetcher({ node, isCloud: inCloud, joined, now, openHands: openCloudHands });
   const comingFor = (mac: Mac): Ip | undefined => joined() && moves.comingFor(mac);
-  const failures = new Map<Ip, { report: ProblemReport; at: number; vm: string }>();
+  const failures = new BoundedMap<Ip, { report: ProblemReport; at: number; vm: string }>(
+    MAX_REPORTS,
+  );
   const stranded = watchStrandedVms({
     node,
     follows: config.follow,
@@ -134,8 +137,6 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
       const report = problemOf("follow/failed", { vm, ip, node, why });
       telemetry.log.warn(`${report.what}: ${why}`);
       failures.set(ip, { report, vm, at: now() });
-      const [oldest] = failures.keys();
-      if (failures.size > MAX_REPORTS && oldest !== undefined) failures.delete(oldest);
     },
   });
   if (immovable === undefined) {
@@ -193,8 +194,11 @@ function ownMoves(
   const { recorded, pool, peers, health } = host;
   const { nodeName: node } = recorded;
   return createMoves({
-    ...host,
     node,
+    pool,
+    owner: host.owner,
+    ports: host.ports,
+    link: host.link,
     leasing: host.services.leasing,
     mirror: parts.mirror,
     hasJustLeft: (mac) => departures.hasJustLeft(mac),
@@ -223,9 +227,9 @@ function ownMoves(
       const address = readPeer(entry?.value ?? "")?.address;
       const isOnLink =
         address !== undefined && own.some(({ network }) => containsIp(network, address));
-      return isOnLink
+      return isOnLink || (address !== undefined && host.config.bgp)
         ? undefined
-        : `${to} is not on its link, so it cannot route the address there`;
+        : `${to} is not on its link, so it cannot route the address there without the setting bgp`;
     },
     compared: () => parts.selfFence.restored(false),
     missing(missing) {

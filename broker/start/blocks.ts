@@ -1,0 +1,56 @@
+// Wires the owner of the node's addresses, and the parts that change its blocks: `pool add`, `pool remove` and growth.
+
+import { oneAtATime } from "#core/one-at-a-time.ts";
+import { type AddBlock, blockAdder } from "#broker/addresses/add-block.ts";
+import type { BlockNode } from "#broker/addresses/block-node.ts";
+import { nodeGrower } from "#broker/addresses/node-grower.ts";
+import { type AddressOwner, createAddressOwner } from "#broker/addresses/owner.ts";
+import { type BlockRemover, blockRemover } from "#broker/addresses/remove-block.ts";
+import { watchFolders } from "#broker/linux/evidence/folder-watch.ts";
+import { openLinks } from "#broker/linux/links.ts";
+import type { Task } from "#broker/task.ts";
+import type { Network } from "./network.ts";
+import type { Host } from "./open.ts";
+
+export const ownAddresses = (host: Host, { keeper, uplinks }: Network): AddressOwner & Task =>
+  createAddressOwner({
+    paths: host.config,
+    addresses: host.addresses,
+    async setUp() {
+      await keeper.apply();
+      // A guest agent's route would deliver to the node what is for its VMs.
+      await uplinks?.begin(host.signal);
+    },
+    follow: host.opened.use(watchFolders()).follow,
+    onCommit: host.services.onCommit,
+    health: host.health,
+    log: host.telemetry.log,
+    trouble: host.services.trouble,
+  });
+
+export interface Blocks {
+  readonly add: AddBlock;
+  readonly remove: BlockRemover["remove"];
+  readonly tasks: readonly Task[];
+}
+
+export function wireBlocks(
+  { config, addresses, admission, services, netlink, health, telemetry, signal }: Host,
+  owner: AddressOwner,
+  membership: BlockNode["membership"],
+): Blocks {
+  const { ledger, onCommit } = services;
+  const node = { addresses, owner, ledger, membership, health, telemetry, signal };
+  const grower = nodeGrower({ ...node, admission, warmAddresses: config.warmAddresses, onCommit });
+  const exclusively = grower?.exclusively ?? oneAtATime();
+  const remover = blockRemover(node, exclusively);
+  const hostAddresses = async (): Promise<readonly string[]> =>
+    (await openLinks(netlink).observe()).flatMap((link) =>
+      link.addresses.map(({ ip, length }) => `${ip}/${length}`),
+    );
+  return {
+    add: blockAdder({ ...node, isPod: config.kubernetes, hostAddresses }, exclusively),
+    remove: remover.remove,
+    tasks: grower === undefined ? [remover] : [grower, remover],
+  };
+}
