@@ -1,4 +1,4 @@
-// The rights that docs/cluster.md gives to each user are enough for what it does, and keep it from what it must not do.
+// The rights that docs/store-reference.md gives to each user are enough for what it does, and keep it from what it must not do.
 
 import { writeFile } from "node:fs/promises";
 import { expect, test } from "vitest";
@@ -82,7 +82,7 @@ test.concurrent("Redis", async () => {
   await using folder = await temporaryFolder();
   const password = `${folder.path}/password`;
   await writeFile(password, "PASSWORD\n");
-  expect(await withRedisCli(redis, ...printed("cluster.md", "Restrict access to Redis"))).toBe(
+  expect(await withRedisCli(redis, ...printed("store-reference.md", "Restrict access to Redis"))).toBe(
     "OK\nOK\n",
   );
   expect(
@@ -95,7 +95,7 @@ test.concurrent("Redis", async () => {
   await using node = await smallCluster(as("cocoon-node"));
   await joinAndLease(node);
   await expectReader(as("cocoon-reader"));
-  expect(JSON.parse(await withRedisCli(redis, ...printed("cluster.md", "Keys")))).toMatchObject({
+  expect(JSON.parse(await withRedisCli(redis, ...printed("store-reference.md", "Keys")))).toMatchObject({
     parentCIDRs: ["10.1.0.0/16"],
   });
 });
