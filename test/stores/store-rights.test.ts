@@ -82,9 +82,9 @@ test.concurrent("Redis", async () => {
   await using folder = await temporaryFolder();
   const password = `${folder.path}/password`;
   await writeFile(password, "PASSWORD\n");
-  expect(await withRedisCli(redis, ...printed("store-reference.md", "Restrict access to Redis"))).toBe(
-    "OK\nOK\n",
-  );
+  expect(
+    await withRedisCli(redis, ...printed("store-reference.md", "Restrict access to Redis")),
+  ).toBe("OK\nOK\n");
   expect(
     await redis.command("ACL", "DRYRUN", "cocoon-reader", "CONFIG", "SET", "appendonly", "no"),
   ).toContain("no permissions");
@@ -95,7 +95,9 @@ test.concurrent("Redis", async () => {
   await using node = await smallCluster(as("cocoon-node"));
   await joinAndLease(node);
   await expectReader(as("cocoon-reader"));
-  expect(JSON.parse(await withRedisCli(redis, ...printed("store-reference.md", "Keys")))).toMatchObject({
+  expect(
+    JSON.parse(await withRedisCli(redis, ...printed("store-reference.md", "Keys"))),
+  ).toMatchObject({
     parentCIDRs: ["10.1.0.0/16"],
   });
 });
