@@ -51,7 +51,8 @@ async function largeCluster(dist: string): Promise<Subject> {
   const cluster = undo.use(await startKubernetes());
   const curl = (words: readonly string[]) =>
     cluster.namespace.exec(["curl", "--silent", ...words], { limit: 20 * MINUTE });
-  const request = `url = ${cluster.api.url}/api/v1/nodes\ninsecure\nfail\nnoproxy = *\noauth2-bearer = root\noutput = /dev/null\n`;
+  // The API server indents its JSON for a client that calls itself curl.
+  const request = `url = ${cluster.api.url}/api/v1/nodes\nuser-agent = bench\ninsecure\nfail\nnoproxy = *\noauth2-bearer = root\noutput = /dev/null\n`;
   const { namespace, folder, start } = undo.use(await openMachine(cluster, "node-0", dist));
   const [posts, list] = [join(folder, "posts"), join(folder, "list")];
   await writeFile(list, request);
