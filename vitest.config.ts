@@ -8,7 +8,7 @@ import { unitFiles } from "#test/setup/unit-files.ts";
 const LANES = {
   "lane-one": ["bench", "cloud-e2e", "packaging", "stores", "traffic", "vm", "web"],
   "lane-two": ["conformance", "containerd", "e2e", "kit", "system", "upgrade"],
-  "lane-three": ["crash", "durability", "faults", "fuzz", "go-version", "torture"],
+  "lane-three": ["crash", "durability", "faults", "fuzz", "go-version", "remedies", "torture"],
 } as const;
 /** Folders of tests that look at the whole machine: nothing may run beside them. */
 const ALONE_FOLDERS = ["demo"];

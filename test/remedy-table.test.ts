@@ -16,117 +16,22 @@ const followed = new Set(
 
 /** These commands change the kernel, the packages or another service of the machine, which no test may do. */
 const NEEDS_THE_MACHINE = /^(modprobe|apt-get install|systemctl restart \{unit\})( |$)/;
-/** Rows whose call sites still have the old form. */
-const NOT_YET_STAGED: readonly string[] = [
-  "duplicate-address",
-  "settings/fixed",
-  "settings/set-up",
-  "found",
-  "strangers",
-  "import",
-  "leases.json",
-  "control-socket",
-  "conflist",
-  "default network",
-  "guest conflist/withheld",
-  "cluster",
-  "cluster-conflict",
-  "node-closed",
-  "store-behind",
-  "cluster-reservations",
-  "moves/late",
-  "missing-addresses",
-  "unrouted-addresses",
-  "follow/failed",
-  "follow/stranded",
-  "page/store",
-  "page/node-down",
-  "page/nodes-down",
-  "page/node-full",
-  "page/pool-full",
-  "dhcp socket",
-  "dhcp settings/no-resolver",
-  "dhcp settings/route",
-  "offer-unaccepted",
-  "client-refused/unbound",
-  "client-refused/limit",
-  "client-refused/nak",
-  "broker/stopped",
-  "broker/silent",
-  "kernel",
-  "forwarding",
-  "firewall",
-  "go version",
-  "guest ports",
-  "guest mac check",
-  "dhcp port/own",
-  "dhcp port/taken",
-  "default network/no-broker",
-  "cluster/no-member",
-  "cluster/no-store",
-  "start at boot/missing",
-  "start at boot/masked",
-  "start at boot/no-program",
-  "start at boot/disabled",
-  "outbound traffic/unmanaged",
-  "outbound traffic/skipped",
-  "not-serving",
-  "not-serving/stopped",
-  "not-serving/hangs",
-  "disk-full",
-  "host lock",
-  "reload",
-  "config",
-  "settings/changed",
-  "settings/unusable",
-  "settings/adopt",
-  "settings/default",
-  "conntrack",
-  "lost rules/service",
-  "lost rules/ufw",
-  "enlarge/by-hand",
-  "enlarge/movable",
-  "enlarge/size",
-  "enlarge/interfaces",
-  "enlarge/attached",
-  "enlarge/cluster",
-  "enlarge/block",
-  "pool.json",
-  "pool.json/restart",
-  "pool.json/reload",
-  "addresses",
-  "draining-block",
-  "detached ports",
-  "dropped frames/mac-known",
-  "dropped frames/leased",
-  "dropped frames/routed",
-  "dropped frames/static",
-  "dropped frames/floating",
-  "frame log",
-  "guard tables",
-  "pool/missing",
-  "pool/left-out",
-  "served pool",
-  "provisioning/interrupted",
-  "provisioning/degraded",
-  "nic/down",
-  "nic/address",
-  "nic/managed",
-  "guest agent/unreadable",
-  "guest agent/route",
-  "guest agent/aliases",
-  "init/warned",
-  "cluster/missing",
-  "alarms",
-  "lost DHCP requests",
-];
 
 test("a test stages each problem that has a command, and runs that command", () => {
   const untested = rows
     .filter(([, { run }]) => run !== undefined && !NEEDS_THE_MACHINE.test(run))
     .map(([key]) => key)
-    .filter((key) => !followed.has(key) && !NOT_YET_STAGED.includes(key));
+    .filter((key) => !followed.has(key));
   expect(untested).toEqual([]);
+});
+
+test("no key is in two files of the table", async () => {
+  const folder = `${import.meta.dirname}/../core/problems`;
+  const modules = await Promise.all(globSync(`${folder}/*.ts`).map((path) => import(path)));
+  const keys = modules
+    .flatMap((module) => Object.entries<object>(module))
+    .flatMap(([name, part]) => (name.endsWith("_PROBLEMS") ? Object.keys(part) : []));
+  expect(keys.toSorted()).toEqual(Object.keys(PROBLEMS).toSorted());
 });
 
 test("each row has a remedy, and its advice names no command", () => {

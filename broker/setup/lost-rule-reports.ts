@@ -10,7 +10,10 @@ import type { ProblemReport } from "#broker/telemetry/health.ts";
 const SHOWN = 16;
 
 function programReport(program: string): ProblemReport {
-  if (program === "ufw" || program === "kube-proxy") return problemOf(`lost rules/${program}`);
+  // `iptables -F` leaves this chain, and ufw then does not write its jumps again.
+  const deleteChain = "iptables -X ufw-before-logging-input || true";
+  if (program === "ufw") return problemOf("lost rules/ufw", { deleteChain });
+  if (program === "kube-proxy") return problemOf("lost rules/kube-proxy");
   const unit = { Docker: "docker", libvirt: "libvirtd" }[program];
   return unit === undefined
     ? problemOf("lost rules/plugin", { program })

@@ -14,6 +14,7 @@ import { SECOND } from "#core/time.ts";
 import { isOfPool, poolSize } from "#core/space/pool.ts";
 import { furtherPrefixes, hostedAddresses, isInService } from "#core/holdings/holdings.ts";
 import { isServed } from "#core/ledger/static-hosts.ts";
+import { problemOf } from "#core/problems/table.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import { openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
@@ -150,25 +151,22 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
       conflict = error?.message;
       if (error === undefined) health.clear(CONFLICT);
       else
-        health.warn(CONFLICT, {
-          what: stopped(blocks),
-          why: error.message,
-          next: error.hint,
-          severity: "problem",
-        });
+        health.warn(
+          CONFLICT,
+          problemOf("cluster-conflict/found", {
+            stopped: stopped(blocks),
+            why: error.message,
+            hint: error.hint,
+          }),
+        );
     },
-    usageUnknown: ({ message: why, hint: next }) =>
-      health.warn(SPACE_UNKNOWN, {
-        what: "it is unknown how full the central store is",
-        why,
-        next,
-      }),
+    usageUnknown: ({ message: why, hint }) =>
+      health.warn(SPACE_UNKNOWN, problemOf(SPACE_UNKNOWN, { why, hint })),
     usage(usage) {
       health.clear(SPACE_UNKNOWN);
       const { state, detail, remedy } = judgeUsage(usage);
       if (state === "ok") health.clear(SPACE);
-      else
-        health.warn(SPACE, { what: "the central store is filling up", why: detail, next: remedy });
+      else health.warn(SPACE, problemOf(SPACE, { why: detail, hint: remedy }));
     },
     async replaced({ message }, isSetAside) {
       const isNew = selfFence.facts().lost?.code !== "replaced";

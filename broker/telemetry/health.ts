@@ -6,14 +6,13 @@ import type { NodeItem, StatusAnswer } from "#api/contract.ts";
 import type { Problem } from "#api/problems.ts";
 import type { ExplainedLabel, Label } from "#core/problems/table.ts";
 import { ALLOCATE, type Verdict } from "#core/holdings/verdict.ts";
+import type { Report } from "#core/problems/row.ts";
 
 /** Warnings kept for `status`; the oldest give way. */
 const MAX_WARNINGS = 64;
 
-export interface ProblemReport extends Omit<Problem, "code" | "severity"> {
-  /** A warning when absent. A problem makes `doctor` fail. */
-  readonly severity?: "problem" | "warning";
-}
+/** A row of the table in `core/problems`, and the guest that it is about. */
+export type ProblemReport = Report & Pick<Problem, "ip" | "mac" | "port" | "name">;
 type Reports = ProblemReport | readonly ProblemReport[];
 /** A function is called at each look, and returns undefined once the cause is gone. */
 type Warning<Reported> = Reported | (() => Reported | undefined);

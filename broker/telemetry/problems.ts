@@ -38,7 +38,7 @@ export function listProblems(sources: ProblemSources): Problem[] {
   const problems: Problem[] = [];
   const add = (label: Label, report: string | ProblemReport): void => {
     const text = typeof report === "string" ? explain(label, report) : report;
-    problems.push({ code: codeOf(label), severity: "warning", ...text });
+    problems.push({ code: codeOf(label), ...text });
   };
   if (health.unfit !== undefined) add("not-serving", health.unfit);
   if (disk !== undefined && disk.freeBytes < LEAST_FREE_BYTES) {

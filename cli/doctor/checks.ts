@@ -2,7 +2,7 @@
 
 import { checkBroker, checkProblems } from "./broker-checks.ts";
 import { checkCluster } from "./cluster-checks.ts";
-import type { Finding } from "./finding.ts";
+import type { Finding } from "#core/problems/finding.ts";
 import {
   checkDhcpPort,
   checkGuestMacs,

@@ -51,7 +51,7 @@ export const HOST_PROBLEMS = {
   "settings/default": {
     what: IDLE,
     advice: "remove {key}, or apply it",
-    run: "cocoon-net conflist --write --make-default",
+    run: `cocoon-net conflist --make-default && ${RESTART}`,
   },
   "settings/fixed": {
     what: IDLE,
@@ -91,7 +91,7 @@ export const HOST_PROBLEMS = {
     what: "ufw lost its iptables rules",
     why: FLUSHED,
     advice: UNUSED,
-    run: "ufw disable && ufw enable",
+    run: "ufw disable && sh -c {deleteChain} && ufw enable",
   },
   "lost rules/kube-proxy": {
     what: "kube-proxy lost its iptables rules",

@@ -20,10 +20,7 @@ export const POOL_PROBLEMS = {
       "assign more addresses to the node's interfaces in the cloud, list them in pool.json, then run",
     run: RESTART,
   },
-  "enlarge/movable": {
-    advice: "add a node, or run",
-    run: "cocoon-net init --pool-size <number>",
-  },
+  "enlarge/movable": { advice: "add a node: a node with movable addresses keeps its size" },
   "enlarge/size": { run: "cocoon-net {setUp} --pool-size {size}" },
   // The broker sets up new interfaces only when it starts.
   "enlarge/interfaces": { run: `cocoon-net init --pool-size {size} && ${RESTART}` },

@@ -2,7 +2,7 @@
 
 import { expect, it } from "vitest";
 import type { Mac } from "#core/address/address.ts";
-import type { Finding } from "#cli/doctor/finding.ts";
+import type { Finding } from "#core/problems/finding.ts";
 import { startLeasingNode } from "#test/kit/leasing-node.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
 

@@ -3,7 +3,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
-import type { Finding } from "#cli/doctor/finding.ts";
+import type { Finding } from "#core/problems/finding.ts";
 import { COCOON_NET } from "#test/kit/broker-process.ts";
 import { type NetworkNamespace, addBridge, joinByVeth, namespaces } from "#test/kit/namespaces.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";

@@ -3,7 +3,7 @@
 import type { DoctorConfig, MachineFacts } from "#cli/doctor/machine-facts.ts";
 import { PROVISIONING_KEY } from "#state/provisioning-journal.ts";
 import { type PoolFile, parsePoolFile } from "#state/pool-file.ts";
-import type { Finding } from "#cli/doctor/finding.ts";
+import type { Finding } from "#core/problems/finding.ts";
 
 export const pool = parsePoolFile(
   JSON.stringify({

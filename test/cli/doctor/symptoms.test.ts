@@ -6,7 +6,7 @@ import { PROVISIONING_KEY } from "#state/provisioning-journal.ts";
 import { checkDhcpPort, checkOtherFirewalls, checkOtherServers } from "#cli/doctor/guest-checks.ts";
 import { checkBridge, checkProvisioning, checkServedPool } from "#cli/doctor/pool-checks.ts";
 import { checkGuestAgent, checkSecondaryNics } from "#cli/doctor/uplink-checks.ts";
-import type { Finding } from "#cli/doctor/finding.ts";
+import type { Finding } from "#core/problems/finding.ts";
 import { config, troublesIn, poolOf, sound } from "./sound-machine.ts";
 
 const gke = poolOf("gke", "complete");

@@ -3,7 +3,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import type { Finding } from "#cli/doctor/finding.ts";
+import type { Finding } from "#core/problems/finding.ts";
 import { type PoolFile, formatPoolFile } from "#state/pool-file.ts";
 import { FakeGce } from "#test/clouds/gce/fake-gce.ts";
 import { gkeScenario } from "#test/clouds/gce/scenario.ts";
