@@ -21,7 +21,12 @@ export type VmAnswer = z.infer<typeof vmAnswer>;
 
 export const vmsAnswer = z.object({ vms: z.array(vmAnswer) });
 
-export const vmReleaseAnswer = z.object({ name: z.string(), released: z.array(z.string()) });
+export const vmReleaseAnswer = z.object({
+  name: z.string(),
+  released: z.array(z.string()),
+  /** The node has no record, reservation or lease of this VM. */
+  unknown: z.optional(z.boolean()),
+});
 export type VmReleaseAnswer = z.infer<typeof vmReleaseAnswer>;
 
 export const MAX_IMPORTED_HOSTS = 4_096;

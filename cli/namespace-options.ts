@@ -1,5 +1,6 @@
 // The words and flags that say which objects of the server are meant.
 
+import { existsSync } from "node:fs";
 import { Argument, Option } from "commander";
 
 /** `usage`: `<kind>` or `[kind]`. The server says which there are: these are for help and completion, and no others are refused. */
@@ -35,5 +36,8 @@ export const watchOption = (): Option =>
 export const manifestsOption = (what: string): Option =>
   new Option(
     "-f, --filename <path>",
-    `${what}: a file, a folder, or - for standard input; may be repeated`,
-  ).argParser((path: string, before: string[] | undefined) => [...(before ?? []), path]);
+    `${what}: a file, a folder, or - for standard input; may be repeated or joined by commas`,
+  ).argParser((text: string, before: string[] | undefined) => [
+    ...(before ?? []),
+    ...(existsSync(text) ? [text] : text.split(",")),
+  ]);

@@ -8,6 +8,7 @@ import { type Keys, parseBlock } from "./keys.ts";
 import { readMove } from "#cluster/moves/move-record.ts";
 import { FORGOTTEN } from "./read-nodes.ts";
 import { readBrake, readSaga } from "#cluster/reclaim/saga-record.ts";
+import { shownRecord } from "./read-addresses.ts";
 import { type AddressRecord, type Read, readAddress, readBlock, readNode } from "./records.ts";
 import type { Entry, Observed } from "./store.ts";
 
@@ -172,7 +173,12 @@ export class ClusterEvents {
     const read = readAddress(change.value);
     if ("fault" in read) return this.#nonsense(change.key, read);
     const conflict = conflictOf(read.value, around);
-    return { ...read.value, event: "address.changed", ip, ...(conflict && { conflict }) };
+    return {
+      ...shownRecord(ip, read.value),
+      event: "address.changed",
+      ip,
+      ...(conflict && { conflict }),
+    };
   }
 
   #allBlocks(): readonly Block[] {

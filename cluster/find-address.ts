@@ -7,6 +7,7 @@ import { parseBlock } from "./keys.ts";
 import type { CentralStore } from "./central-store.ts";
 import { type Move, readMove } from "#cluster/moves/move-record.ts";
 import type { Nonsense } from "./read-nodes.ts";
+import { shownRecord } from "./read-addresses.ts";
 import {
   type AddressRecord,
   type NodeRecord,
@@ -41,7 +42,7 @@ export async function findAddress({ store, keys }: CentralStore, ip: Ip): Promis
 
   const read = entry === undefined ? undefined : readAddress(entry.value);
   if (entry !== undefined && read !== undefined && "fault" in read) note(entry.key, read.fault);
-  const lease = read !== undefined && "value" in read ? read.value : undefined;
+  const lease = read !== undefined && "value" in read ? shownRecord(ip, read.value) : undefined;
   const move = readMove(moving?.value ?? "");
   const all = around.flatMap((one): Block[] => {
     const prefix = parseBlock(one?.key.slice(keys.blocks().length) ?? "");

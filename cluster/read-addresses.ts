@@ -10,6 +10,7 @@ import {
 } from "#core/address/prefix.ts";
 import { BlockIndex, conflictOf } from "#core/cluster/block-index.ts";
 import { BrokerError } from "#core/errors.ts";
+import { FLOATING_OWNER, isPlaceholder } from "#core/ledger/static-lease.ts";
 import type { CentralStore } from "./central-store.ts";
 import { readAll } from "./read-all.ts";
 import type { Nonsense } from "./read-nodes.ts";
@@ -111,10 +112,18 @@ function understand(
       continue;
     }
     const conflict = conflictOf(read.value, index.around(ip));
-    addresses.push({ ...read.value, ip, ...(conflict === undefined ? {} : { conflict }) });
+    addresses.push({
+      ...shownRecord(ip, read.value),
+      ip,
+      ...(conflict === undefined ? {} : { conflict }),
+    });
   }
   return { addresses: addresses.toSorted(byNumber), nonsense };
 }
+
+/** The store keeps a floating address's placeholder MAC for the node's replacement. Output does not show it. */
+export const shownRecord = (ip: Ip, record: AddressRecord): AddressRecord =>
+  isPlaceholder(ip, record.mac) ? { ...record, holder: FLOATING_OWNER, mac: "" } : record;
 
 const byNumber = ({ ip: one }: SeenAddress, { ip: other }: SeenAddress): number =>
   Number(one.includes(":")) - Number(other.includes(":")) ||

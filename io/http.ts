@@ -1,7 +1,11 @@
 // One HTTP request, and bodies that are read within a limit. Each caller words its own errors.
 
-import { type IncomingMessage, request } from "node:http";
+import { type IncomingMessage, STATUS_CODES, type Server, request } from "node:http";
 import type { RequestOptions } from "node:https";
+import type { Duplex } from "node:stream";
+
+/** How long a refused client may go on sending. Closing a socket with unread data resets it, and the client loses the answer. */
+const LINGER_MS = 2_000;
 
 export interface HttpRequest extends RequestOptions {
   readonly body?: string | undefined;
@@ -61,5 +65,25 @@ export function readRequest(
       if (!message.readableEnded) reject(endedEarly(cause));
     };
     message.once("error", closed).once("close", closed);
+  });
+}
+
+/** Answers requests that cannot be parsed. `refusalOf` returns undefined if another answer has begun on the connection. */
+export function refuseUnparsed(
+  server: Pick<Server, "on">,
+  refusalOf: (error: Error, socket: Duplex) => readonly [status: number, json: string] | undefined,
+): void {
+  const refused = new WeakSet<Duplex>();
+  server.on("clientError", (error, socket) => {
+    // The parser reports its error again for each further piece of the request.
+    if (refused.has(socket)) return;
+    const refusal = socket.writable ? refusalOf(error, socket) : undefined;
+    if (refusal === undefined) return void socket.destroy();
+    refused.add(socket);
+    const [status, json] = refusal;
+    const headers = `Connection: close\r\nContent-Type: application/json\r\nContent-Length: ${Buffer.byteLength(json)}`;
+    socket.end(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${headers}\r\n\r\n${json}`);
+    const lingering = setTimeout(() => socket.destroy(), LINGER_MS).unref();
+    socket.once("close", () => clearTimeout(lingering));
   });
 }

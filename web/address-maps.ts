@@ -1,7 +1,7 @@
 // Turns a pool's ranges and holders into the page's maps and table. It works in short steps, so leases do not wait for it.
 
 import { setImmediate } from "node:timers/promises";
-import { meaningsOf, parseIp, parseMac } from "#core/address/address.ts";
+import { meaningsOf, parseIp, parseMac, withoutLength } from "#core/address/address.ts";
 import { formatPrefix, prefixLast, prefixSize } from "#core/address/prefix.ts";
 import type { Range } from "#core/address/range.ts";
 import { poolSize } from "#core/space/pool.ts";
@@ -67,7 +67,7 @@ const lowest = (found: readonly Numbered[], count: number): Numbered[] =>
 /** A whole address or MAC matches that field alone: a guest could choose it as its host name. */
 function matcherOf(find: string): (holder: Holder) => boolean {
   if (find === "") return () => true;
-  const exact = parseIp(find) ?? parseMac(find);
+  const exact = parseIp(withoutLength(find)) ?? parseMac(find);
   const mayBeName = meaningsOf(find).length > 1;
   if (exact !== undefined && !mayBeName) return ({ ip, mac }) => ip === exact || mac === exact;
   const word = find.toLowerCase();

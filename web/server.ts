@@ -6,7 +6,8 @@ import { type IncomingMessage, type Server, createServer } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import type { Socket } from "node:net";
 import { type WebListener, isLoopback } from "#config/web-settings.ts";
-import { BrokerError, asError, inWords } from "#core/errors.ts";
+import { BrokerError, asError, hasCode, inWords } from "#core/errors.ts";
+import { refuseUnparsed } from "#io/http.ts";
 import { escapeControls } from "#core/printable.ts";
 import { hasToken, isOwnHost, readSecret, readToken } from "./access.ts";
 import { sharedResults } from "./shared-results.ts";
@@ -70,6 +71,17 @@ export async function startWebServer(options: WebOptions): Promise<WebServer> {
     warn("peer", `refused a connection from ${peer}`);
     socket.destroy();
   });
+  refuseUnparsed(server, (error) =>
+    hasCode(error, "HPE_HEADER_OVERFLOW")
+      ? [
+          431,
+          `"The request's headers exceed ${LIMITS.maxHeaderSize} bytes. Delete this site's cookies."`,
+        ]
+      : [
+          hasCode(error, "ERR_HTTP_REQUEST_TIMEOUT") ? 408 : 400,
+          '"The request is incomplete or invalid."',
+        ],
+  );
   server.on("request", (request, response) => {
     void route(request)
       .catch((thrown: unknown): Reply => {

@@ -12,9 +12,12 @@ const LIST_CHUNK_CHARACTERS = 64 * 1024;
 /** How long a reader of a list may leave the socket full before it is given up. */
 const DRAIN_LIMIT_MS = 10_000;
 
-/** The request's body as JSON. Listeners are attached before this returns, so that a client may close after writing. */
+/** Listeners are attached before this returns, so that a client may close after writing. */
+export const readBytes = (request: IncomingMessage): Promise<Buffer> =>
+  readRequest(request, MAX_BODY_BYTES, bodyTooLarge, endedEarly);
+
 export async function readJson(request: IncomingMessage): Promise<unknown> {
-  const bytes = await readRequest(request, MAX_BODY_BYTES, bodyTooLarge, endedEarly);
+  const bytes = await readBytes(request);
   try {
     return JSON.parse(bytes.toString("utf8")) as unknown;
   } catch (cause) {

@@ -1,9 +1,10 @@
 // An HTTP server whose limits each answer with their name and a status of their own.
 
-import { STATUS_CODES, type RequestListener, type Server, createServer } from "node:http";
+import { type RequestListener, type Server, createServer } from "node:http";
 import type { ErrorAnswer } from "#api/contract.ts";
 import { hasCode } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
+import { refuseUnparsed } from "#io/http.ts";
 import { sendJson } from "./exchange.ts";
 import { MAX_TARGET_LENGTH } from "./routes.ts";
 
@@ -65,16 +66,11 @@ export function createLimitedServer(limits: Limits, serve: RequestListener): Ser
       refusal(`the URL exceeds the limit of ${MAX_TARGET_LENGTH} characters`, "send a shorter one"),
     );
   });
-  server.on("clientError", (error, socket) => {
+  refuseUnparsed(server, (error, socket) => {
     const latest = admitted.get(socket);
     const isAnswering = latest?.headersSent === true && !latest.writableEnded;
     const [status, answer] = unreadable(error, limits);
-    const body = JSON.stringify(answer);
-    if (socket.writable && !isAnswering)
-      socket.write(
-        `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`,
-      );
-    socket.destroy();
+    return isAnswering ? undefined : [status, JSON.stringify(answer)];
   });
   return server;
 }

@@ -12,7 +12,7 @@ import { siteOfPool, spareAddressFault, staticHostFault } from "#core/address/no
 import type { Pool } from "#core/address/range.ts";
 import { decideReserve, decideUnreserve, describeUser, leasesOf } from "#core/decide/reserve.ts";
 import { decideFloat } from "#core/decide/static-address.ts";
-import { decideReserveNamed, macsOfVm } from "#core/decide/vm-record.ts";
+import { decideReserveNamed, findVm, macsOfVm } from "#core/decide/vm-record.ts";
 import { BrokerError, hasCode } from "#core/errors.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import type { Reservation } from "#core/ledger/reservations.ts";
@@ -41,7 +41,11 @@ export function createReservationHandlers(options: ReservationOptions): Reservat
   const { ledger } = leasing;
 
   async function floating(request: ReservationRequest): Promise<Reserve> {
-    const members = readList(request.floating ?? [], "VMs", readName);
+    const members = readList(
+      request.floating ?? [],
+      "VMs",
+      (text) => findVm(ledger, readName(text)).name,
+    );
     const ip = request.ip === undefined ? undefined : readIp(request.ip);
     const known = await site();
     return () =>
@@ -62,8 +66,12 @@ export function createReservationHandlers(options: ReservationOptions): Reservat
     ...request
   }: ReservationRequest): Promise<Reserve> {
     const ip = request.ip === undefined ? undefined : readIp(request.ip);
-    const name = vm === undefined ? undefined : readName(vm);
-    const mac = text === undefined ? undefined : readMac(text);
+    const found = vm === undefined ? undefined : findVm(ledger, readName(vm));
+    // `vm` may hold the MAC of a VM without a name.
+    const unnamed = text === undefined && cluster !== true ? found?.mac : undefined;
+    const name = unnamed === undefined ? found?.name : undefined;
+    const given = text ?? unnamed;
+    const mac = given === undefined ? undefined : readMac(given);
     const known = ip === undefined || isOfPool(pool, ip) ? undefined : await site();
     const outsidePool = known && ((one: Ip) => staticHostFault(known, one));
     return () =>

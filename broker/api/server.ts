@@ -2,20 +2,10 @@
 
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import * as z from "zod/mini";
-import { type Ip, parseIp } from "#core/address/address.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import { MAX_BODY_BYTES, confirmRequest, fsckRequest, labelRequest } from "#api/contract.ts";
 import { type EventStreams, createEventStreams } from "#api/event-stream.ts";
-import {
-  addWarnings,
-  bodyTooLarge,
-  readJson,
-  sendError,
-  sendJson,
-  sendLists,
-  sendText,
-  sendWhole,
-} from "./exchange.ts";
+import { bodyTooLarge, sendError, sendJson, sendLists, sendText, sendWhole } from "./exchange.ts";
 import type { ApiHandlers, ForgetWish } from "./handlers.ts";
 import { type Limits, createLimitedServer } from "./limits.ts";
 import {
@@ -24,8 +14,10 @@ import {
   removalRequestOf,
   historyQueryOf,
 } from "./operator-routes.ts";
-import { readBodyKeys, readKeys, switchOf } from "./request-keys.ts";
-import { type RouteMatch, findRoute, keysOf, routes } from "./routes.ts";
+import { inputOf, readAction } from "./request-input.ts";
+import { switchOf } from "./request-keys.ts";
+import { type RouteMatch, findRoute, routes } from "./routes.ts";
+import { readIp } from "./vm-input.ts";
 import { listenOnSocket } from "#api/socket-file.ts";
 
 /** The plugin treats a refused connection like a broker that is down, and confirms on the idle connection of its call. */
@@ -104,31 +96,6 @@ async function serve(
   await answer(handlers, streams, match, request, response);
 }
 
-async function inputOf(
-  { name, query }: RouteMatch & { kind: "found" },
-  request: IncomingMessage,
-  response: ServerResponse,
-): Promise<{ readonly body: unknown; readonly query: URLSearchParams }> {
-  const keys = keysOf(name);
-  if (keys.body !== undefined) {
-    const { values, warnings } = readBodyKeys(await readJson(request), query, keys.body);
-    if (keys.isStrict && warnings.length > 0)
-      throw new BrokerError("invalid-request", "the request has an unknown key", {
-        details: warnings.map((warning) => warning.replace(/ was ignored;[^;]*$/, "")).join("; "),
-        hint: `send only ${keys.body.join(", ")}`,
-      });
-    addWarnings(response, warnings);
-    return { body: values, query };
-  }
-  const { values, warnings } = readKeys(query, keys.query ?? []);
-  addWarnings(response, warnings);
-  const entries = Object.entries(values).map(([key, value]): [string, string] => [
-    key,
-    String(value),
-  ]);
-  return { body: undefined, query: new URLSearchParams(entries) };
-}
-
 async function answer(
   handlers: ApiHandlers & OperatorHandlers,
   streams: EventStreams,
@@ -137,9 +104,11 @@ async function answer(
   response: ServerResponse,
 ): Promise<void> {
   if (match.name === "cni")
-    return handlers.cni(await readJson(request), (reply) => sendWhole(response, reply));
+    return handlers.cni(await readAction(request, match.query), (reply) =>
+      sendWhole(response, reply),
+    );
   if (match.name === "cniConfirm") {
-    await handlers.cniConfirm(confirmToken(await readJson(request)));
+    await handlers.cniConfirm(confirmToken(await readAction(request, match.query)));
     return void response.writeHead(204).end();
   }
   const { body, query } = await inputOf(match, request, response);
@@ -154,10 +123,10 @@ async function answer(
       return sendJson(
         response,
         200,
-        await handlers.address(addressOf(match.argument), switchOf(query, "look") === true),
+        await handlers.address(readIp(match.argument), switchOf(query, "look") === true),
       );
     case "forgetLease":
-      return handlers.forgetLease(addressOf(match.argument), wishOf(query), (forgotten) =>
+      return handlers.forgetLease(readIp(match.argument), wishOf(query), (forgotten) =>
         sendWhole(response, forgotten),
       );
     case "reservations":
@@ -177,7 +146,7 @@ async function answer(
     case "releaseVm":
       return handlers.reservations.vms.release(match.argument, (vm) => sendWhole(response, vm));
     case "labelGuest":
-      return handlers.labelGuest(addressOf(match.argument), labelOf(body), (labelled) =>
+      return handlers.labelGuest(readIp(match.argument), labelOf(body), (labelled) =>
         sendWhole(response, labelled),
       );
     case "events":
@@ -250,16 +219,6 @@ function labelOf(body: unknown): string {
     {
       hint: 'send {"vmID": "vm-7"}',
     },
-  );
-}
-
-function addressOf(text: string): Ip {
-  const ip = parseIp(text);
-  if (ip !== undefined) return ip;
-  throw new BrokerError(
-    "invalid-request",
-    `${JSON.stringify(text.slice(0, 100))} is not an IP address`,
-    { hint: "give one such as 10.88.100.7" },
   );
 }
 

@@ -9,6 +9,8 @@ import {
   decideReleaseVm,
   decideRemoveVm,
   decideSetVm,
+  findVm,
+  isKnownVm,
   macsOfVm,
   reservationsOfVm,
 } from "#core/decide/vm-record.ts";
@@ -42,13 +44,15 @@ export function createVmHandlers({ leasing, effects, site, bridge }: VmHandlerOp
       return [...names].toSorted().map((name) => vmView(ledger, name));
     },
     async set(text, body, send) {
-      const name = readName(text);
+      const { name, mac } = findVm(ledger, readName(text));
       const { data } = z.safeParse(vmRequest, body);
       if (data === undefined || (data.macs ?? data.sources) === undefined)
         throw new BrokerError("invalid-request", "a VM needs MACs or sources, as lists of text", {
           hint: 'send {"macs": ["52:54:00:12:34:56"]} or {"sources": ["192.168.50.0/24"]}',
         });
-      const macs = data.macs && readList(data.macs, "MACs", readMac);
+      // The MAC of a VM without a name becomes the name of its record.
+      const given = data.macs ?? (mac && [mac]);
+      const macs = given && readList(given, "MACs", readMac);
       const prefixes = data.sources && readList(data.sources, "sources", readSource);
       if (prefixes?.length) refuseOverlaps(await site("cluster"), prefixes);
       const change = { name, macs, sources: prefixes?.map(formatPrefix) };
@@ -57,18 +61,26 @@ export function createVmHandlers({ leasing, effects, site, bridge }: VmHandlerOp
       await effects.reply(["RESERVE"], () => send(vmView(ledger, name)));
     },
     async remove(text, send) {
-      const name = readName(text);
+      const { name, mac } = findVm(ledger, readName(text));
       const removed = vmView(ledger, name);
       if (!(await leasing.submit("FORGET", (state, moment) => decideRemoveVm(state, name, moment))))
         throw new BrokerError("unknown-lease", `the VM ${JSON.stringify(name)} has no record`, {
-          hint: "see cocoon-net vm list",
+          hint:
+            mac && ledger.reservations.of({ kind: "mac", name: mac })
+              ? `to remove its reservation, run cocoon-net reserve --remove --mac ${mac}`
+              : "see cocoon-net vm list",
         });
       await effects.reply(["FORGET"], () => send(removed));
     },
     async release(text, send) {
-      const name = readName(text);
-      const port = macsOfVm(ledger, name)
-        .map((mac) => bridge.runsOn(mac))
+      const { name, mac } = findVm(ledger, readName(text));
+      const isKnown =
+        mac === undefined
+          ? isKnownVm(ledger, name)
+          : ledger.heldByGuest(mac).length > 0 ||
+            ledger.reservations.of({ kind: "mac", name: mac }) !== undefined;
+      const port = (mac === undefined ? macsOfVm(ledger, name) : [mac])
+        .map((one) => bridge.runsOn(one))
         .find(Boolean);
       if (port !== undefined)
         throw new BrokerError(
@@ -79,9 +91,11 @@ export function createVmHandlers({ leasing, effects, site, bridge }: VmHandlerOp
           },
         );
       const released = await leasing.submit("FORGET", (state, moment) =>
-        decideReleaseVm(state, name, moment),
+        decideReleaseVm(state, name, moment, mac && [mac]),
       );
-      await effects.reply(["FORGET"], () => send({ name, released: [...released] }));
+      await effects.reply(["FORGET"], () =>
+        send({ name, released: [...released], ...(!isKnown && { unknown: true }) }),
+      );
     },
   };
 }

@@ -1,13 +1,17 @@
 // Parses the names, MACs, addresses and prefixes in requests about reservations and VMs.
 
-import { type Ip, type Mac, isStationMac, parseIp, parseMac } from "#core/address/address.ts";
+import {
+  type Ip,
+  type Mac,
+  isStationMac,
+  parseIp,
+  parseMac,
+  withoutLength,
+} from "#core/address/address.ts";
 import { type Prefix, hasHostBits, parsePrefix } from "#core/address/prefix.ts";
 import { BrokerError } from "#core/errors.ts";
 import { FLOATING_NAME } from "#core/ledger/reservations.ts";
-import { SHORTEST_SOURCE } from "#core/ledger/vm-records.ts";
-
-/** Of a VM's MACs, of its source prefixes, and of a floating address's VMs. */
-const MAX_LIST = 32;
+import { MAX_LIST, SHORTEST_SOURCE } from "#core/ledger/vm-records.ts";
 
 export function readName(text: string): string {
   if (!/^\P{C}{1,253}$/u.test(text) || text.trim() !== text || FLOATING_NAME.test(text))
@@ -23,7 +27,7 @@ export function readMac(text: string): Mac {
 }
 
 export function readIp(text: string): Ip {
-  const ip = parseIp(text);
+  const ip = parseIp(withoutLength(text));
   if (ip === undefined) throw invalid(text, "an IP address", "10.88.100.7");
   return ip;
 }

@@ -2,10 +2,13 @@
 
 import { type IncomingMessage, type ServerResponse, createServer } from "node:http";
 import { unescape } from "node:querystring";
+import { MAX_BODY_BYTES } from "#api/contract.ts";
 import { type SocketOwner, listenOnSocket } from "#api/socket-file.ts";
 import { type Mac, parseMac } from "#core/address/address.ts";
+import { asksDryRun, entriesOfBody } from "#core/dry-run.ts";
 import { asError, inWords } from "#core/errors.ts";
 import { SECOND } from "#core/time.ts";
+import { readRequest } from "#io/http.ts";
 
 const PREFIX = "/v1/leases/";
 const MAX_CONNECTIONS = 1_024;
@@ -51,13 +54,18 @@ async function answer(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  const [path = ""] = (request.url ?? "").split("?");
+  const [path = "", query] = (request.url ?? "").split("?");
   const usage = `this socket serves only DELETE ${PREFIX}{MAC}`;
   if (!path.startsWith(PREFIX)) return refuse(response, 404, usage);
   if (request.method !== "DELETE") return refuse(response.setHeader("Allow", "DELETE"), 405, usage);
   const mac = parseMac(unescape(path.slice(PREFIX.length)));
   if (mac === undefined)
     return refuse(response, 400, "invalid MAC address: give one such as 52:54:00:12:34:56");
+  const unread = (): Error =>
+    new Error(`the body is incomplete, or exceeds ${MAX_BODY_BYTES} bytes`);
+  const body = String(await readRequest(request, MAX_BODY_BYTES, unread, unread));
+  if (asksDryRun(new URLSearchParams(query)) || asksDryRun(entriesOfBody(body)))
+    return refuse(response, 400, "nothing was released: this socket has no dry run");
   await release(mac, () => void response.writeHead(204).end());
 }
 

@@ -12,6 +12,7 @@ import {
   isAbout,
 } from "#api/history.ts";
 import { meaningsOf } from "#core/address/address.ts";
+import { FLOATING_OWNER, isPlaceholder, withoutPlaceholder } from "#core/ledger/static-lease.ts";
 import { parseJson } from "#core/parse-json.ts";
 import { type Millis, MINUTE } from "#core/time.ts";
 import type { UseSample } from "./forecast.ts";
@@ -103,8 +104,14 @@ async function readAbout(
   return {
     holdings: holdings
       .sort((one, other) => isPresent(one) - isPresent(other) || one.since - other.since)
-      .slice(-limit),
-    events: events.sort((one, other) => one.at - other.at).slice(-limit),
+      .slice(-limit)
+      .map((one) =>
+        isPlaceholder(one.ip, one.mac) ? { ...one, owner: FLOATING_OWNER, mac: undefined } : one,
+      ),
+    events: events
+      .sort((one, other) => one.at - other.at)
+      .slice(-limit)
+      .map(withoutPlaceholder),
     truncated: holdings.length > limit || events.length > limit,
     begins: await beginning(folder),
   };

@@ -9,7 +9,8 @@ import { gatewayOf } from "#broker/setup/node-pool.ts";
 import { findingsOf } from "#broker/reconcile/findings.ts";
 import { readLedger } from "#broker/stores/ledger-reading.ts";
 import { isJudged, rivalsOf } from "#core/decide/liveness.ts";
-import { type Lease, ownerInWords, isOfGuest } from "#core/ledger/lease.ts";
+import { type Lease, isOfGuest } from "#core/ledger/lease.ts";
+import { lesseeInWords } from "#core/ledger/static-lease.ts";
 import { troubleText } from "#broker/problems.ts";
 import { openNetlink } from "#broker/linux/netlink/netlink.ts";
 import { openRouteTable } from "#broker/linux/route-table.ts";
@@ -71,7 +72,7 @@ export async function holdersOf(
   return {
     lines: [
       ...(condition === "damaged" ? [`the holders cannot be read from the ledger: ${detail}`] : []),
-      ...holding.map(({ ip, owner }) => `${ip} is in use by ${ownerInWords(owner)}`),
+      ...holding.map((lease) => `${lease.ip} is in use by ${lesseeInWords(lease)}`),
       ...troubles,
     ],
     awaitsRelease: holding.some(({ owner }) => owner?.kind === "container"),

@@ -3,6 +3,7 @@
 import type { DestinationStream, Logger } from "pino";
 import type { BusinessEvent } from "#core/events.ts";
 import { describeOwner, ownerInWords } from "#core/ledger/lease.ts";
+import { lesseeInWords, withoutPlaceholder } from "#core/ledger/static-lease.ts";
 import type { Millis } from "#core/time.ts";
 import { type LogLevel, levelOf } from "./event-levels.ts";
 import { createLogDestination } from "#service/log-destination.ts";
@@ -129,7 +130,7 @@ function describe(event: BusinessEvent, at: Millis, client: Client): RecordedEve
     recorded["ownerText"] = describeOwner(event.owner);
   for (const [field, value] of Object.entries(client))
     if (value !== undefined) recorded[field] ??= value;
-  return recorded;
+  return withoutPlaceholder(recorded);
 }
 
 function messageOf(event: BusinessEvent): string {
@@ -137,7 +138,7 @@ function messageOf(event: BusinessEvent): string {
     case "lease.bound":
       return `${event.ip} ${event.renewed ? "renewed by" : "given to"} ${ownerInWords(event.owner)}`;
     case "lease.released":
-      return `${event.ip} released by ${ownerInWords(event.owner)} (${event.reason})`;
+      return `${event.ip} released by ${lesseeInWords(event)} (${event.reason})`;
     case "reservation.added":
       return `${event.ip} reserved for ${event.holder}`;
     case "reservation.removed":
@@ -149,7 +150,7 @@ function messageOf(event: BusinessEvent): string {
     case "lease.found":
       return `${event.ip} is in use without a record (seen by ${event.evidence})`;
     case "lease.orphaned":
-      return `${event.ip} has lost ${ownerInWords(event.owner)} (${event.finding})`;
+      return `${event.ip} has lost ${lesseeInWords(event)} (${event.finding})`;
     case "store.differed":
       return `the central store had ${event.ip} as ${event.stored}; the ledger has it as ${event.ledger}`;
     case "address.left":

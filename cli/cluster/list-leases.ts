@@ -13,7 +13,7 @@ import { meaningsOf } from "#core/address/address.ts";
 import { isStatic } from "#core/ledger/static-lease.ts";
 import { type Context, lenientConfig } from "#cli/context.ts";
 import { tellNonsense } from "#cli/nonsense-text.ts";
-import { showAnswer } from "#cli/output.ts";
+import { isForPrograms, showAnswer } from "#cli/output.ts";
 import { formatTable } from "#cli/text-table.ts";
 import { relative } from "#cli/time-text.ts";
 
@@ -49,6 +49,8 @@ export async function listOfCluster(
   await showAnswer(context, command, { leases, ...(next === undefined ? {} : { next }) }, (wide) =>
     clusterTable(leases, wide, context.now()),
   );
+  if (leases.length === 0 && search !== undefined && !isForPrograms(command))
+    context.terminal.err(`note: no lease matches ${JSON.stringify(search)}\n`);
   tellNonsense(context.terminal, page.nonsense);
   for (const { ip, conflict } of leases)
     if (conflict !== undefined)

@@ -1,7 +1,7 @@
 // cocoon-net move: takes one address to another node, and says what is waited for.
 
 import type { Command } from "commander";
-import { type Ip, meaningsOf, parseIp } from "#core/address/address.ts";
+import { type Ip, meaningsOf, parseIp, withoutLength } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
 import { SECOND } from "#core/time.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
@@ -51,7 +51,7 @@ function inWords(step: Move["step"], { from, to }: Move): string {
 
 /** A VM's name or ID stands for the addresses of all its interfaces. */
 async function addressesOf(central: CentralStore, name: string): Promise<readonly Ip[]> {
-  const given = parseIp(name);
+  const given = parseIp(withoutLength(name));
   if (given !== undefined) return [given];
   const [first, second] = meaningsOf(name);
   let found = await findAddresses(central, first);

@@ -1,7 +1,9 @@
 // cocoon-net leases: every address that is not free, and releasing one by hand.
 
 import { Command, Option } from "commander";
+import type { ApiClient } from "#api/client.ts";
 import type { LeaseAnswer } from "#api/contract.ts";
+import { parseMac, withoutLength } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { ClusterOptions } from "#cli/cluster/list-leases.ts";
 import type { Context } from "#cli/context.ts";
@@ -26,7 +28,7 @@ export function leasesCommand(context: Context): Command {
     .addOption(new Option("-w, --watch", "show changes until interrupted").conflicts(notListing))
     .addOption(outputOption())
     .addOption(new Option("--state <state>", "only addresses in this state").choices(states))
-    .addOption(new Option("--forget <ip>", "release this address by hand"))
+    .addOption(new Option("--forget <ip>", "release this address, or that of this MAC, by hand"))
     .addOption(
       new Option(
         "--sequence <number>",
@@ -43,7 +45,7 @@ export function leasesCommand(context: Context): Command {
     .addOption(
       new Option(
         "--label <ip=vm>",
-        "name the VM on this address; an empty name removes the label",
+        "name the VM with this address or MAC; an empty name removes the label",
       ).conflicts(["forget", "dryRun", "cluster"]),
     )
     .addOption(
@@ -55,7 +57,9 @@ export function leasesCommand(context: Context): Command {
       }),
     )
     .addOption(
-      new Option("--after <ip>", "with --cluster: the page after this address").conflicts("node"),
+      new Option("--after <ip>", "with --cluster: the page after this address")
+        .conflicts("node")
+        .argParser(withoutLength),
     );
   addSettings(command, "leases").addHelpText(
     "after",
@@ -91,10 +95,11 @@ interface ForgetOptions {
 async function forget(
   context: Context,
   command: Command,
-  ip: string,
+  text: string,
   options: ForgetOptions,
 ): Promise<void> {
   const client = context.client(await context.config(command));
+  const ip = await addressOf(client, text);
   if (options.dryRun === true) {
     const { lease, usage } = await context.terminal.progress(
       `checking whether ${ip} is in use`,
@@ -125,9 +130,26 @@ async function label(context: Context, command: Command, text: string): Promise<
       hint: "write for example --label 10.88.100.8=vm-7",
     });
   const client = context.client(await context.config(command));
-  const answer = await client.labelGuest(text.slice(0, sign), text.slice(sign + 1));
+  const answer = await client.labelGuest(
+    await addressOf(client, text.slice(0, sign)),
+    text.slice(sign + 1),
+  );
   const { ip, owner, vmID } = answer;
   await say(context, command, answer, `${ip}, held by ${owner}, is ${vmID || "now unnamed"}`);
+}
+
+/** A MAC stands for the address that is leased to it. */
+async function addressOf(client: ApiClient, text: string): Promise<string> {
+  const mac = parseMac(text);
+  if (mac === undefined) return withoutLength(text);
+  const held = (await client.leases()).filter((one) => one.mac === mac && one.state === "leased");
+  if (held.length === 1 && held[0] !== undefined) return held[0].ip;
+  // A MAC has always been an invalid request here, so the exit code stays 2.
+  throw new BrokerError(
+    "invalid-request",
+    `nothing was changed: ${mac} holds ${held.map(({ ip }) => ip).join(" and ") || "no address on this node"}`,
+    { hint: "give the address; cocoon-net leases lists them" },
+  );
 }
 
 /** What releasing would do, by the same rules as the broker's. */

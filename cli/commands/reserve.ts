@@ -7,7 +7,7 @@ import type { Context } from "#cli/context.ts";
 import { outputOption, showAnswer } from "#cli/output.ts";
 import { addSettings } from "#cli/setting-options.ts";
 import { formatTable } from "#cli/text-table.ts";
-import { parseMac } from "#core/address/address.ts";
+import { parseMac, withoutLength } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
 
 const NOTES = `
@@ -15,7 +15,7 @@ Examples:
   cocoon-net reserve --vm db-1
   cocoon-net reserve 10.88.100.50 --mac 52:54:00:12:34:56
   cocoon-net reserve --vm db-2 --mac 52:54:00:12:34:57
-  cocoon-net reserve 10.88.100.200 --floating --vm db-1 --vm db-2
+  cocoon-net reserve 10.88.100.200 --floating --vm db-1,db-2
   cocoon-net reserve --list
   cocoon-net reserve --remove --vm db-1
 
@@ -41,7 +41,7 @@ export function reserveCommand(context: Context): Command {
     .addOption(new Option("--mac <mac>", "the VM's MAC address").conflicts("floating"))
     .option(
       "--vm <name>",
-      "the VM's name; repeat it with --floating",
+      "the VM's name or MAC; with --floating, several, repeated or joined by commas",
       (name, before: string[] | undefined) => [...(before ?? []), name],
     )
     .option("--floating", "let the named VMs share the address, as with keepalived")
@@ -55,20 +55,23 @@ export function reserveCommand(context: Context): Command {
     .option("--remove", "remove the reservation of this address, MAC or VM")
     .addOption(outputOption());
   addSettings(command, "reserve").addHelpText("after", NOTES);
-  return command.action(async (ip: string | undefined) => {
-    const { mac, vm: names, floating, cluster, list, remove } = command.opts<Options>();
+  return command.action(async (word: string | undefined) => {
+    const { vm: names, floating, cluster, list, remove, ...options } = command.opts<Options>();
+    // The argument may be a MAC instead of an address.
+    const isMac = options.mac === undefined && parseMac(word ?? "") !== undefined;
+    const [ip, mac] = isMac ? [undefined, word] : [word && withoutLength(word), options.mac];
     if (floating === undefined && new Set(names).size > 1)
       throw new BrokerError("invalid-request", "--vm is given more than once", {
         hint: "name one VM, or add --floating to let these VMs share the address",
       });
-    const request: ReservationRequest = floating
-      ? { ip, floating: names ?? [] }
-      : { ip, mac, vm: names?.[0], cluster };
     if (list !== true && (mac ?? names ?? (remove && ip)) === undefined)
       throw new BrokerError("invalid-request", "no VM was named", {
         hint: "give --mac MAC or --vm NAME; cocoon-net reserve --list shows the reservations",
       });
     const client = context.client(await context.config(command));
+    const request: ReservationRequest = floating
+      ? { ip: word && withoutLength(word), floating: await membersOf(client, names ?? []) }
+      : { ip, mac, vm: names?.[0], cluster };
     if (list === true) {
       const found = await matching(client, request);
       await showAnswer(context, command, found, () => reservationTable(found));
@@ -89,21 +92,43 @@ export function reserveCommand(context: Context): Command {
   });
 }
 
+/** Commas separate the VMs, except in the name of a VM that the broker knows. */
+async function membersOf(client: ApiClient, texts: readonly string[]): Promise<string[]> {
+  const known = texts.some((text) => text.includes(",")) ? await client.vms() : [];
+  return texts.flatMap((text) =>
+    !text.includes(",") || known.some(({ name }) => name === text)
+      ? text
+      : text.split(",").flatMap((part) => part.trim() || []),
+  );
+}
+
+/** The names that a `--vm` may stand for: the text itself, and the name of the VM with that MAC. */
+async function namesOf(client: ApiClient, text: string): Promise<readonly (string | undefined)[]> {
+  const mac = parseMac(text);
+  if (mac === undefined) return [text];
+  const recorded = (await client.vms()).find(({ macs }) => macs.includes(mac))?.name;
+  return [text, recorded ?? (await client.leases()).find((one) => one.mac === mac)?.vmID ?? text];
+}
+
 async function matching(
   client: ApiClient,
   { ip, mac, vm, floating, cluster }: ReservationRequest,
 ): Promise<readonly ReservationAnswer[]> {
   const wantedMac = parseMac(mac ?? "") ?? mac;
-  // The argument may be a MAC instead of an address.
   const argumentMac = parseMac(ip ?? "");
+  const names = vm === undefined ? [] : await namesOf(client, vm);
+  const members = await Promise.all((floating ?? []).map((text) => namesOf(client, text)));
   return (await client.reservations()).filter(
     (one) =>
       (argumentMac === undefined ? (ip ?? one.ip) === one.ip : argumentMac === one.mac) &&
       (wantedMac ?? one.mac) === one.mac &&
-      (vm ?? one.vm) === one.vm &&
+      (vm === undefined ||
+        names.includes(one.vm) ||
+        (one.mac !== undefined && one.mac === parseMac(vm))) &&
       (cluster ?? one.cluster) === one.cluster &&
       (floating === undefined ||
-        (one.floating !== undefined && floating.every((name) => one.floating?.includes(name)))),
+        (one.floating !== undefined &&
+          members.every((some) => one.floating?.some((name) => some.includes(name))))),
   );
 }
 

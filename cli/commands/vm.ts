@@ -41,7 +41,7 @@ export function vmCommand(context: Context): Command {
   const named = (name: string, description: string, notes: string): Command =>
     new Command(name)
       .description(description)
-      .argument("<name>", "the VM's name")
+      .argument("<name>", "the VM's name, or one of its MACs")
       .addHelpText("after", notes);
 
   const list = new Command("list")
@@ -69,7 +69,14 @@ export function vmCommand(context: Context): Command {
       "end the DHCP leases of a VM that was shut down",
       "\nExamples:\n  cocoon-net vm release db-1\n\nThe record goes too, unless it holds addresses or prefixes. The command is safe to repeat.",
     ),
-    (client, name) => client.releaseVm(name),
+    async (client, name) => {
+      const answer = await client.releaseVm(name);
+      if (answer.unknown === true)
+        context.terminal.err(
+          `note: this node knows no VM ${JSON.stringify(name)}; see cocoon-net leases\n`,
+        );
+      return answer;
+    },
     ({ released }) => `released ${released.join(", ") || "nothing"}\n`,
   );
   add(

@@ -40,7 +40,10 @@ export async function listLeases(
   const all = await readNode(context, await lenientConfig(context, command), (node) =>
     node.leases(),
   );
-  await show(context, command, selectLeases(all, selection));
+  const leases = selectLeases(all, selection);
+  await show(context, command, leases);
+  if (leases.length === 0 && selection.search !== undefined && !isForPrograms(command))
+    context.terminal.err(`note: no lease matches ${JSON.stringify(selection.search)}\n`);
 }
 
 /** Redraws a terminal; a pipe gets the list again after each change. Outlasts a restart of the broker. */

@@ -23,6 +23,12 @@ export function parseIp(text: string): Ip | undefined {
   return value === undefined ? undefined : ipv4FromUint(value);
 }
 
+/** `10.0.0.5/24`, as `ip address` and CNI results print it, becomes `10.0.0.5`. Any other text stays as it is. */
+export function withoutLength(text: string): string {
+  const [, address = "", length] = /^(.+)\/(\d{1,3})$/.exec(text) ?? [];
+  return (Number(length) <= (address.includes(":") ? 128 : 32) && parseIp(address)) || text;
+}
+
 /** Whether the text is an address in the form that {@link parseIp} answers with. */
 export const isIp = (text: string): text is Ip =>
   text.includes(":") ? parseIp(text) === text : parseIpv4(text) !== undefined;
@@ -85,7 +91,7 @@ export function parseMac(text: string): Mac | undefined {
 /** What a search word may stand for, in the order in which to try. Twelve bare digits are a name or container ID first, then a MAC. */
 export function meaningsOf(word: string): readonly [string, ...string[]] {
   const mac = parseMac(word);
-  if (mac === undefined) return [word];
+  if (mac === undefined) return [withoutLength(word)];
   return /[:.-]/.test(word) ? [mac] : [word, mac];
 }
 

@@ -5,6 +5,7 @@ import { type Pool, type RangeSet, describeSet, rangeFor } from "#core/address/r
 import { BrokerError } from "#core/errors.ts";
 import { countQuarantined } from "#core/ledger/handed-over.ts";
 import { type ContainerOwner, type Lease, ownerInWords } from "#core/ledger/lease.ts";
+import { lesseeInWords } from "#core/ledger/static-lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { idleReservations } from "./capacity.ts";
 
@@ -49,7 +50,7 @@ export const inUse = (ranges: RangeSet, ip: Ip, lease: Lease | undefined) =>
     "address-unavailable",
     `requested IP address ${ip} is not available in range set ${describeSet(ranges)}`,
     {
-      details: `${ip} is ${lease?.state ?? "offered"}: ${ownerInWords(lease?.owner)}`,
+      details: `${ip} is ${lease?.state ?? "offered"}: ${lesseeInWords({ ip, owner: lease?.owner })}`,
       hint: `cocoon-net why ${ip} shows its holder`,
     },
   );

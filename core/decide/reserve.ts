@@ -8,7 +8,6 @@ import {
   type GuestLease,
   type Lease,
   type Owner,
-  ownerInWords,
   isOfGuest,
 } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
@@ -19,7 +18,7 @@ import {
   describeReservation,
 } from "#core/ledger/reservations.ts";
 import { isServed } from "#core/ledger/static-hosts.ts";
-import { WAS_FLOATING, isFloating, isStatic } from "#core/ledger/static-lease.ts";
+import { WAS_FLOATING, isFloating, isStatic, lesseeInWords } from "#core/ledger/static-lease.ts";
 import { userOf, vmNameOf } from "#core/ledger/vm.ts";
 import { isOfPool, placeOfFamily } from "#core/space/pool.ts";
 import { DAY, type DecisionTime, type Millis } from "#core/time.ts";
@@ -201,7 +200,7 @@ export function leasesOf(ledger: Ledger, pool: Pool, holder: ReservationHolder):
 /** A lease's holder for messages, with its VM or pod name. */
 export function describeUser(lease: Lease): string {
   const name = vmNameOf(lease) ?? lease.attachment?.podName;
-  return name === undefined ? ownerInWords(lease.owner) : `${name}, ${ownerInWords(lease.owner)}`;
+  return name === undefined ? lesseeInWords(lease) : `${name}, ${lesseeInWords(lease)}`;
 }
 
 const NOT_OF_POOL = "not an IPv4 address of this node's pool";

@@ -1,6 +1,6 @@
 // Decisions about VM records: naming a VM's MACs, reserving under that name, and releasing or removing the VM.
 
-import type { Ip, Mac } from "#core/address/address.ts";
+import { type Ip, type Mac, parseMac } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
 import { BrokerError } from "#core/errors.ts";
 import { type GuestLease, isOfGuest } from "#core/ledger/lease.ts";
@@ -8,7 +8,8 @@ import type { Ledger } from "#core/ledger/ledger.ts";
 import { putReservation, putVm, reservationKey, vmKey } from "#core/ledger/record.ts";
 import type { Reservation } from "#core/ledger/reservations.ts";
 import { isStatic } from "#core/ledger/static-lease.ts";
-import type { VmRecord } from "#core/ledger/vm-records.ts";
+import { MAX_LIST, type VmRecord } from "#core/ledger/vm-records.ts";
+import { vmNameOf } from "#core/ledger/vm.ts";
 import { shellWord } from "#core/shell-word.ts";
 import type { DecisionTime } from "#core/time.ts";
 import { Draft } from "./decision-draft.ts";
@@ -31,6 +32,25 @@ export const reservationsOfVm = ({ reservations, vms }: Ledger, name: string): R
   ),
 ];
 
+export const isKnownVm = (ledger: Ledger, name: string): boolean =>
+  ledger.vms.get(name) !== undefined ||
+  ledger.names.ofName(name).length > 0 ||
+  reservationsOfVm(ledger, name).length + ledger.reservations.floatingOf(name).length > 0;
+
+/** The VM that a name or a MAC stands for. A VM's name comes first. `mac` is set if the VM with that MAC has no name. */
+export function findVm(
+  ledger: Ledger,
+  text: string,
+): { readonly name: string; readonly mac?: Mac } {
+  const mac = parseMac(text);
+  if (mac === undefined || isKnownVm(ledger, text)) return { name: text };
+  const leases = [...ledger.heldByGuest(mac), ...ledger.containersOfMac(mac)];
+  const name = ledger.vms.ofMac(mac)?.name ?? leases.map(vmNameOf).find(Boolean);
+  if (name !== undefined) return { name };
+  // Twelve bare digits may be the name of a new VM.
+  return leases.length > 0 || /[:.-]/.test(text) ? { name: text, mac } : { name: text };
+}
+
 /** A list that is left out stays as it is. */
 export interface VmChange {
   readonly name: string;
@@ -44,6 +64,9 @@ export function decideSetVm(ledger: Ledger, change: VmChange): Decision<VmRecord
   const before = ledger.vms.get(name);
   const macs = [...new Set(change.macs ?? before?.macs)];
   const vm = { name, macs, sources: [...new Set(change.sources ?? before?.sources)] };
+  // Release 0.2.0 let a record grow beyond the limit. Such a record may stay as it is.
+  if (macs.length > Math.max(MAX_LIST, before?.macs.length ?? 0))
+    return unchanged(tooManyMacs(name));
   const draft = new Draft(ledger);
   for (const mac of macs) {
     const other = ledger.vms.ofMac(mac)?.name ?? name;
@@ -115,11 +138,10 @@ export function decideReleaseVm(
   ledger: Ledger,
   name: string,
   { now }: DecisionTime,
+  macs = macsOfVm(ledger, name),
 ): Decision<readonly Ip[]> {
   const draft = new Draft(ledger);
-  const leases = macsOfVm(ledger, name)
-    .flatMap((mac) => ledger.heldByGuest(mac))
-    .filter((lease) => !isStatic(lease));
+  const leases = macs.flatMap((mac) => ledger.heldByGuest(mac)).filter((lease) => !isStatic(lease));
   for (const lease of leases) draft.release(lease, now, "vm-deleted");
   const kept = reservationsOfVm(ledger, name).length + ledger.reservations.floatingOf(name).length;
   if (kept === 0 && ledger.vms.get(name)?.sources.length === 0)
@@ -158,3 +180,12 @@ const macOfOther = (mac: Mac, other: string): BrokerError =>
   new BrokerError("invalid-request", `${mac} already belongs to the VM ${JSON.stringify(other)}`, {
     hint: `give each VM its own MAC, or take the MACs from that record: cocoon-net vm set ${shellWord(other)} --mac ''`,
   });
+
+const tooManyMacs = (name: string): BrokerError =>
+  new BrokerError(
+    "invalid-request",
+    `the VM ${JSON.stringify(name)} has reached the limit of ${MAX_LIST} MACs`,
+    {
+      hint: `list the MACs that it still uses: cocoon-net vm set ${shellWord(name)} --mac <macs>`,
+    },
+  );

@@ -1,9 +1,10 @@
 // Static and floating addresses are VM leases with a distant end. Older releases and the Go version therefore keep them too.
 
-import { type Ip, type Mac, ipv4ToUint, macFromBytes } from "#core/address/address.ts";
+import { type Ip, type Mac, ipv4ToUint, isIp, macFromBytes } from "#core/address/address.ts";
 import { FAR_EXPIRY } from "#core/limits.ts";
 import { DAY, type Millis } from "#core/time.ts";
-import type { Lease } from "./lease.ts";
+import { isJsonObject } from "#core/written-values.ts";
+import { type Lease, type Owner, describeOwner, ownerInWords } from "./lease.ts";
 
 const YEAR = 365 * DAY;
 const FLOATING_PREFIX = "02:cf:";
@@ -24,8 +25,41 @@ export function floatingMac(ip: Ip): Mac {
   return macFromBytes(Uint8Array.of(0x02, 0xcf, low >>> 24, low >>> 16, low >>> 8, low));
 }
 
+/** Whether the MAC is the placeholder of this address. Only stored data may contain a placeholder. */
+export const isPlaceholder = (ip: string, mac: string | undefined): boolean =>
+  mac?.startsWith(FLOATING_PREFIX) === true && isIp(ip) && mac === floatingMac(ip);
+
 export const isFloating = ({ ip, mac, state }: Lease): boolean =>
-  state === "leased" && mac?.startsWith(FLOATING_PREFIX) === true && mac === floatingMac(ip);
+  state === "leased" && isPlaceholder(ip, mac);
+
+/** Output shows this owner in the place of a placeholder. */
+export const FLOATING_OWNER = "a group of VMs (floating)";
+
+interface Held {
+  readonly ip: string;
+  readonly owner?: Owner | undefined;
+}
+
+export const isOfGroup = ({ ip, owner }: Held): boolean =>
+  owner?.kind === "guest" && isPlaceholder(ip, owner.mac);
+
+/** An event as output shows it. */
+export function withoutPlaceholder<Event extends Readonly<Record<string, unknown>>>(
+  event: Event,
+): Event {
+  const { ip, owner, mac = isJsonObject(owner) ? owner["mac"] : undefined } = event;
+  if (typeof ip !== "string" || typeof mac !== "string" || !isPlaceholder(ip, mac)) return event;
+  const group = owner === undefined ? {} : { owner: { kind: "guest" }, ownerText: FLOATING_OWNER };
+  return { ...event, ...group, mac: undefined };
+}
+
+/** Like {@link describeOwner}, without a placeholder. */
+export const describeLessee = (held: Held): string =>
+  isOfGroup(held) ? FLOATING_OWNER : describeOwner(held.owner);
+
+/** Like {@link ownerInWords}, without a placeholder. */
+export const lesseeInWords = (held: Held): string =>
+  isOfGroup(held) ? FLOATING_OWNER : ownerInWords(held.owner);
 
 /**
  * The MAC of the address's permanent neighbour. An address that was only found in use has none, because it would look alive

@@ -5,6 +5,9 @@ import type { Mac } from "#core/address/address.ts";
 /** The guard has one rule for each length of a source prefix. */
 export const SHORTEST_SOURCE = 8;
 
+/** Of a VM's MACs, of its source prefixes, and of a floating address's VMs. */
+export const MAX_LIST = 32;
+
 export interface VmRecord {
   readonly name: string;
   /** One for each interface. A reservation by name applies to the first. */

@@ -4,10 +4,10 @@ import { once } from "node:events";
 import { type Server, type ServerOptions, type ServerResponse, createServer } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import type { Server as NetServer, Socket } from "node:net";
-import type { Duplex } from "node:stream";
 import { type SocketOwner, listenOnSocket } from "#api/socket-file.ts";
 import { BrokerError, asError } from "#core/errors.ts";
 import { SECOND } from "#core/time.ts";
+import { refuseUnparsed } from "#io/http.ts";
 import { Bag } from "./bag.ts";
 import type { Listener } from "./front.ts";
 import {
@@ -19,16 +19,13 @@ import {
   MAX_HEADER_BYTES,
 } from "./limits.ts";
 import type { Trust } from "./read-trust.ts";
-import { refuseUnparsed } from "./status.ts";
+import { unparsedStatus } from "./status.ts";
 import type { Strangers } from "./strangers.ts";
 
 /** How long requests that are under way may take once the server is to end. */
 const DRAIN_LIMIT = 10 * SECOND;
 /** How often connections that have become idle are closed meanwhile. */
 const CLOSE_IDLE_EVERY = 20;
-
-/** How long a refused client may go on sending. Closing a socket with unread data resets it, and the client loses the answer. */
-const LINGER = 2 * SECOND;
 
 const options: ServerOptions = {
   maxHeaderSize: MAX_HEADER_BYTES,
@@ -61,7 +58,6 @@ export async function startListeners(asked: {
   readonly trouble: (error: BrokerError) => void;
 }): Promise<Listeners & Disposable> {
   const answering = new Bag<ServerResponse>();
-  const refused = new WeakSet<Duplex>();
   let draining = false;
   const listener: Listener = (request, response) => {
     response.once("close", answering.add(response));
@@ -73,17 +69,10 @@ export async function startListeners(asked: {
   const servers: readonly Server[] = tls === undefined ? [local] : [local, tls];
   for (const server of servers) {
     server.maxConnections = MAX_CONNECTIONS;
-    server.on("clientError", (error, socket) => {
+    refuseUnparsed(server, (error, socket) => {
       const hasBegun = (response: ServerResponse) =>
         response.socket === socket && response.headersSent;
-      // The parser reports its error again for each further piece of the request.
-      if (refused.has(socket)) return;
-      if (!socket.writable || answering.values().some(hasBegun)) return void socket.destroy();
-      refused.add(socket);
-      refuseUnparsed(error, socket);
-      socket.end();
-      const lingering = setTimeout(() => socket.destroy(), LINGER).unref();
-      socket.once("close", () => clearTimeout(lingering));
+      return answering.values().some(hasBegun) ? undefined : unparsedStatus(error);
     });
   }
   tls?.on("connection", (socket: Socket) => asked.strangers.enter(socket));

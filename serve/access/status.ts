@@ -1,7 +1,6 @@
 // Refusals that the API never gets to see, in the form that Kubernetes' clients read.
 
-import { STATUS_CODES, type ServerResponse } from "node:http";
-import type { Duplex } from "node:stream";
+import { type ServerResponse } from "node:http";
 import { hasCode } from "#core/errors.ts";
 import { SECOND } from "#core/time.ts";
 import { BODY_LIMIT, HEADER_LIMIT, MAX_HEADER_BYTES } from "./limits.ts";
@@ -36,7 +35,7 @@ export function refuse(
 }
 
 /** Answers a request that Node's HTTP parser gave up on. Node's own answer has no body, and so names no limit. */
-export function refuseUnparsed(error: Error, socket: Duplex): void {
+export function unparsedStatus(error: Error): readonly [status: number, json: string] {
   const [code, message] = hasCode(error, "HPE_HEADER_OVERFLOW")
     ? ([431, `the request headers exceed the limit of ${MAX_HEADER_BYTES} bytes`] as const)
     : hasCode(error, "ERR_HTTP_REQUEST_TIMEOUT")
@@ -45,9 +44,7 @@ export function refuseUnparsed(error: Error, socket: Duplex): void {
           `the request exceeded the time limit: ${HEADER_LIMIT / SECOND} s for the headers, ${BODY_LIMIT / SECOND} s in total`,
         ] as const)
       : ([400, "the request is not valid HTTP"] as const);
-  const text = statusText(code, message);
-  const headers = `Connection: close\r\nContent-Type: application/json\r\nContent-Length: ${text.length}`;
-  socket.write(`HTTP/1.1 ${code} ${STATUS_CODES[code]}\r\n${headers}\r\n\r\n${text}`);
+  return [code, statusText(code, message)];
 }
 
 function statusText(code: keyof typeof reasons, message: string): string {

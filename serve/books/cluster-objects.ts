@@ -10,7 +10,8 @@ import {
   readClusterConfig,
   readNode,
 } from "#cluster/records.ts";
-import type { Prefix } from "#core/address/prefix.ts";
+import { parseIp } from "#core/address/address.ts";
+import { type Prefix, containsIp } from "#core/address/prefix.ts";
 import { type Change, type Identity, poolAt } from "#core/ipam/identity.ts";
 import {
   CLUSTER_POOL,
@@ -82,8 +83,18 @@ export class ClusterObjects {
     const known = this.#node(name);
     const identity: Identity<"nodes"> = { kind: "nodes", project: "", namespace: "", name };
     const pool = poolAt("", `node-${name}`);
-    const newest = [...known.blocks.values()].toSorted((one, other) => other.epoch - one.epoch);
     const { record } = known;
+    const gateway = parseIp(record?.gateway ?? "");
+    const isHome = (prefix: Prefix): number =>
+      Number(gateway !== undefined && containsIp(prefix, gateway));
+    // The order must follow from the store's content alone: after a restart the blocks arrive in another order.
+    const newest = [...known.blocks.values()].toSorted(
+      (one, other) =>
+        other.epoch - one.epoch ||
+        isHome(other.prefix) - isHome(one.prefix) ||
+        Number(one.prefix.base - other.prefix.base) ||
+        one.prefix.length - other.prefix.length,
+    );
     if ((record === undefined || record.status === FORGOTTEN) && newest.length === 0) {
       if (record === undefined && !known.isAlive) this.#nodes.delete(name);
       yield identity;

@@ -1,6 +1,8 @@
 // A request's body: read up to a limit, as JSON or YAML.
 
 import type { IncomingMessage } from "node:http";
+import { asksDryRun } from "#core/dry-run.ts";
+import { isJsonObject } from "#core/written-values.ts";
 import { readRequest } from "#io/http.ts";
 import { decodeText } from "#state/decode-text.ts";
 import { type Parsed, parseJson } from "./json-text.ts";
@@ -32,7 +34,18 @@ export async function readBody(
       "UnsupportedMediaType",
       `the body of the request was in an unknown format - accepted media types include: ${Object.keys(accepted).join(", ")}`,
     );
-  const text = decodeText(bytes);
+  const parsed = parse(decodeText(bytes), form);
+  // Only DeleteOptions have the key, and only in this spelling.
+  const isRead = ([key]: [string, unknown]) => request.method === "DELETE" && key === "dryRun";
+  if (
+    isJsonObject(parsed.value) &&
+    asksDryRun(Object.entries(parsed.value).filter((entry) => !isRead(entry)))
+  )
+    throw badRequest("nothing was changed: write a dry run as ?dryRun=All");
+  return parsed;
+}
+
+function parse(text: string, form: "json" | "yaml"): Parsed {
   // Clients send JSON as YAML, which it is; reading it as JSON is quick.
   if (form === "json" || /^\s*\{\s*["}]/.test(text)) return parseJson(text);
   if (text.length > MAX_YAML_BYTES) throw tooLarge(MAX_YAML_BYTES);

@@ -1,5 +1,6 @@
 // What an address means: Kubernetes' paths, below /projects/NAME too.
 
+import { asksDryRun } from "#core/dry-run.ts";
 import { type Resource, VERSION, resources } from "./resources.ts";
 import { StatusError, badRequest, notFound } from "./status.ts";
 
@@ -52,8 +53,16 @@ function parseTarget(url: string): Target {
   return {
     project: isNarrowed ? steps[1] : undefined,
     route: routeOf(isNarrowed ? steps.slice(2) : steps),
-    query: new URLSearchParams(query.join("?")),
+    query: queryOf(query.join("?")),
   };
+}
+
+/** Another spelling of `dryRun`, or the key alone, is refused: ignoring it would make the change. */
+function queryOf(text: string): URLSearchParams {
+  const others = text.split("&").filter((part) => !part.startsWith("dryRun="));
+  if (asksDryRun(new URLSearchParams(others.join("&"))))
+    throw badRequest("nothing was changed: write a dry run as ?dryRun=All");
+  return new URLSearchParams(text);
 }
 
 function decoded(step: string): string {

@@ -1,6 +1,6 @@
 // The page of `serve`: the cluster's nodes, their addresses and the tree of pools.
 
-import { parseIp } from "#core/address/address.ts";
+import { parseIp, withoutLength } from "#core/address/address.ts";
 import {
   containsIp,
   formatPrefix,
@@ -111,7 +111,7 @@ function usageOf({ node, status, blocks, record, isAlive }: SeenNode): Usage {
 }
 
 function matcherOf(find: string): (row: Usage) => boolean {
-  const ip = parseIp(find);
+  const ip = parseIp(withoutLength(find));
   if (ip !== undefined)
     return ({ blocks }) =>
       blocks.flatMap((block) => parsePrefix(block) ?? []).some((block) => containsIp(block, ip));
