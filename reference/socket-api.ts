@@ -35,7 +35,7 @@ const MEANINGS: Readonly<Record<RouteName, string>> = {
   fsck: "Compares the ledger with the node. `repair: true` corrects the differences.",
   health: "200 while the process responds.",
   ready:
-    "200 once the broker serves; otherwise 503 with a `reason`. A full, drained, fenced or cloned node answers 200: see `/v1/status`.",
+    "200 once the broker serves; otherwise 503 with a `reason`. A proven clone answers 503. A full, drained or fenced node answers 200: see `/v1/status`.",
   metrics: "[Metrics](metrics.md) in the Prometheus text format.",
 };
 

@@ -54,7 +54,7 @@ export async function checkMachine(options: CloneCheckOptions): Promise<MachineV
       : `its instance ID is ${actual}, not ${cloud?.instance}`;
   if (!isOriginal && proof !== undefined) {
     await keepCloneProof(options, proof);
-    await selfFence.conflict({ code: "conflict", why: cloneError(options, proof).message });
+    await selfFence.conflict({ code: "clone", why: cloneError(options, proof).message });
     return { clone: proof };
   }
   if (own?.record?.instance === instance) await selfFence.drain(own.isDrained);

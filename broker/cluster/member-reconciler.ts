@@ -282,7 +282,7 @@ export class MemberReconciler {
     const proof = "another machine runs with the same state";
     const error = cloneError(this.#options, proof);
     this.final = { error, endsBroker: false };
-    await this.#options.selfFence.conflict({ code: "conflict", why: error.message });
+    await this.#options.selfFence.conflict({ code: "clone", why: error.message });
     await keepCloneProof(this.#options, proof);
     throw error;
   }

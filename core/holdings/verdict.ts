@@ -20,6 +20,7 @@ const REASONS = {
   "given-up": { answer: "renew" },
   replaced: { answer: "renew" },
   conflict: { answer: "renew" },
+  clone: { answer: "renew", isUnready: true },
   // After a power loss, Cocoon's VMs ask for their addresses while the old session still lives.
   "old-session": { answer: "renew", isUnready: true, repeatsAdd: true },
   restored: { answer: "renew", isUnready: true },
@@ -47,7 +48,7 @@ export interface Facts {
   /** The node's subnet is another node's, or is about to be. */
   readonly lost?: Reason<"given-up" | "replaced"> | undefined;
   /** A clone or another node holds all that this node has, or may. */
-  readonly conflict?: Reason<"conflict" | "old-session"> | undefined;
+  readonly conflict?: Reason<"conflict" | "clone" | "old-session"> | undefined;
   /** Blocks that another node claims, and addresses that may have left while the node was off. */
   readonly withheld?: readonly Prefix[];
   readonly isRestored?: boolean;

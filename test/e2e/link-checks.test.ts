@@ -143,6 +143,7 @@ test.each(["another", "the same"])(
     await boot(undo, clone);
     const refused = await callNetwork(clone, "ADD", { id: "pod", namespace: net.pod });
     expect(refused.stdout).toContain(`is a clone of node node-1: the machine ${mac} has`);
+    expect((await askSocket(clone.paths.socket, "GET", "/readyz")).status).toBe(503);
   },
 );
 

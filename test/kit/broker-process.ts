@@ -133,7 +133,9 @@ async function isReady(process: Running, socket: string, logs: () => string): Pr
     throw new Error(`the broker ended with ${process.exit()?.code} before it served:\n${logs()}`);
   }
   try {
-    return (await askSocket(socket, "GET", "/readyz")).status === 200;
+    const { status, body } = await askSocket(socket, "GET", "/readyz");
+    // A clone has started, and never becomes ready.
+    return status === 200 || JSON.stringify(body).includes("is a clone of node");
   } catch {
     // Not listening yet; the limit above ends the wait.
     return false;
