@@ -6,7 +6,8 @@ import { decideLabel } from "#core/decide/label.ts";
 import { decideSetAside } from "#core/decide/set-aside.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import { isHandedOver } from "#core/ledger/handed-over.ts";
-import { type Lease, describeOwner } from "#core/ledger/lease.ts";
+import type { Lease } from "#core/ledger/lease.ts";
+import { describeLessee } from "#core/ledger/static-lease.ts";
 import type { Pool } from "#core/address/range.ts";
 import type { ForgetAnswer, StatusAnswer } from "#api/contract.ts";
 import type { ApiHandlers, ForgetWish } from "#broker/api/handlers.ts";
@@ -86,7 +87,7 @@ export function createApiHandlers(options: ApiHandlersOptions): ApiHandlers {
         throw new BrokerError("unknown-lease", `no VM holds ${ip}: nothing was changed`, {
           hint: `cocoon-net why ${ip} shows its state`,
         });
-      const answer = { ip, owner: describeOwner(lease.owner), vmID };
+      const answer = { ip, owner: describeLessee(lease), vmID };
       await options.effects.reply(["LABEL"], () => send(answer));
     },
     subscribe: (listener) => ({
@@ -129,7 +130,7 @@ async function forget(
       hint: `cocoon-net why ${ip} shows its state`,
     });
   }
-  const owner = describeOwner(lease.owner);
+  const owner = describeLessee(lease);
   const isMeant = sequence === undefined || sequence === lease.sequence;
   const usage = isMeant && !force ? await usageOf(lease) : undefined;
   if (usage !== undefined)

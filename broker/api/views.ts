@@ -8,7 +8,7 @@ import type { Ledger } from "#core/ledger/ledger.ts";
 import { type Lease, type Owner, describeOwner } from "#core/ledger/lease.ts";
 import { idleReservations } from "#core/decide/capacity.ts";
 import { describeReservation } from "#core/ledger/reservations.ts";
-import { isFloating } from "#core/ledger/static-lease.ts";
+import { describeLessee, isFloating, isOfGroup } from "#core/ledger/static-lease.ts";
 import { type VmState, vmNameOf } from "#core/ledger/vm.ts";
 import type { Offer } from "#core/ledger/offers.ts";
 import { poolSize } from "#core/space/pool.ts";
@@ -46,13 +46,15 @@ function leaseView(
     ip: lease.ip,
     pool: lease.pool,
     state: lease.state,
-    owner: (isFloating(lease) ? reservedFor(ledger, lease.ip) : undefined) ?? describeOwner(owner),
-    ...(owner === undefined ? {} : { ownerParts: ownerView(owner) }),
+    owner: (isFloating(lease) ? reservedFor(ledger, lease.ip) : undefined) ?? describeLessee(lease),
+    ...(owner === undefined
+      ? {}
+      : { ownerParts: isOfGroup(lease) ? { kind: owner.kind } : ownerView(owner) }),
     sequence: lease.sequence,
     since: lease.since + ahead,
     ...(lease.until === undefined ? {} : { until: lease.until + ahead }),
     provisional: lease.provisional === true,
-    ...(lease.mac === undefined ? {} : { mac: lease.mac }),
+    ...(lease.mac === undefined || isOfGroup(lease) ? {} : { mac: lease.mac }),
     ...(guest?.hostname === undefined ? {} : { hostname: guest.hostname }),
     vmID: vmNameOf(lease),
     cocoonID: lease.cocoon?.id,

@@ -4,7 +4,8 @@ import type { Holding } from "#api/history.ts";
 import type { Problem } from "#api/problems.ts";
 import { parseIp } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
-import { type Lease, ownerInWords } from "#core/ledger/lease.ts";
+import type { Lease } from "#core/ledger/lease.ts";
+import { isOfGroup, lesseeInWords } from "#core/ledger/static-lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { describeHolder } from "#core/ledger/reservations.ts";
 import type { Millis } from "#core/time.ts";
@@ -104,11 +105,12 @@ function* holdersOf({ ledger, pool, clock, portOf, stateOf }: NodeSource): Itera
   const ahead = clock.ahead();
   // A copy, because the ledger changes while the map is built.
   for (const lease of Array.from(ledger.leases())) {
-    const { ip, mac, state, guest } = lease;
+    const { ip, state, guest } = lease;
+    const mac = isOfGroup(lease) ? undefined : lease.mac;
     if (isHandedOver(ledger, pool, lease)) continue;
     if (state === "cooling" && ledger.reservations.at(ip) !== undefined) continue;
     const place = state === "leased" && mac !== undefined ? portOf(mac) : undefined;
-    const name = state === "leased" ? (nameOf(lease) ?? ownerInWords(lease.owner)) : "no holder";
+    const name = state === "leased" ? (nameOf(lease) ?? lesseeInWords(lease)) : "no holder";
     yield {
       ip,
       kind: kindOf(lease),

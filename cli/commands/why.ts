@@ -5,7 +5,7 @@ import type { AddressAnswer, RecordedEvent } from "#api/contract.ts";
 import { type HistoryAnswer, type HistoryQuery, isAbout } from "#api/history.ts";
 import type { Problem } from "#api/problems.ts";
 import type { NodeReader } from "#broker/offline/stored-node.ts";
-import { ip as toIp, meaningsOf, parseIp, parseMac } from "#core/address/address.ts";
+import { ip as toIp, meaningsOf, parseIp, parseMac, withoutLength } from "#core/address/address.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import { shellWord } from "#core/shell-word.ts";
 import type { Config } from "#config/load.ts";
@@ -107,7 +107,7 @@ async function hasLeft({ poolFile }: Config, subject: string): Promise<boolean> 
 }
 
 export function subjectOf(text: string): string {
-  const ip = parseIp(text);
+  const ip = parseIp(withoutLength(text));
   if (ip !== undefined) return ip;
   if (parseMac(text) !== undefined) return meaningsOf(text)[0];
   if (!/^$|^\d+\.\d+\.[\d./]*$|^[\da-f]*:[\da-f]*:[\da-f:]*$/i.test(text)) return text;

@@ -60,6 +60,7 @@ test.each([
 test("an address may have its prefix length", async () => {
   const ip = await node.vms.boot(client(3));
   expect(await json(`leases ${ip}/24`)).toMatchObject([{ ip }]);
+  expect(await json(`why ${ip}/24`)).toMatchObject({ ip });
   expect(await json(`leases --label ${ip}/24=db`)).toMatchObject({ ip });
   expect(await run(`reserve ${ip}/24 --vm db`)).toBe(`${ip}\n`);
   expect(await run(`reserve --remove ${ip}/32`)).toContain(ip);
@@ -70,7 +71,7 @@ test("an address may have its prefix length", async () => {
 test("--vm takes commas for a floating address, except in a known name", async () => {
   await run(`vm set a,b --mac ${client(4)}`);
   expect(await json("reserve --floating --vm lb-1,lb-2 --vm a,b")).toMatchObject({
-    floating: ["lb-1", "lb-2", "a,b"],
+    floating: ["a,b", "lb-1", "lb-2"],
   });
 });
 
