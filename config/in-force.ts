@@ -8,6 +8,7 @@ import type { Report } from "#core/problems/row.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
 import type { Config } from "./load.ts";
+import { type NodeConfig, isGiven, omittedDrops } from "./pool-overrides.ts";
 import { type SettingName, settings } from "./schema.ts";
 import type { Setting } from "./value-kinds.ts";
 
@@ -66,14 +67,18 @@ function usableSize({ subnet }: PoolFile): number {
   return prefix === undefined ? 0 : 2 ** ((prefix.family === 4 ? 32 : 128) - prefix.length) - 3;
 }
 
-/** The pool as the broker serves it: a setting that is given wins over pool.json. */
-export function withSettings(pool: PoolFile, config: Config): PoolFile {
-  const isGiven = (name: SettingName): boolean => config.sources[name] !== "default";
+/** The pool as the broker serves it. A given setting wins over pool.json, but an upgrade opens no blocked range. */
+export function withSettings(pool: PoolFile, config: NodeConfig): PoolFile {
+  const kept = config.keepsPoolDrops && omittedDrops(pool, config);
   return {
     ...pool,
-    ...(isGiven("dns") && { dnsServers: config.dns }),
-    ...(isGiven("dropCidr") && { dropCIDRs: config.dropCidr }),
-    ...(isGiven("dropInternalAccess") && { dropInternalAccess: config.dropInternalAccess }),
+    ...(isGiven(config, "dns") && { dnsServers: config.dns }),
+    ...(isGiven(config, "dropCidr") && {
+      dropCIDRs: [...config.dropCidr, ...(kept?.ranges ?? [])],
+    }),
+    ...(isGiven(config, "dropInternalAccess") && {
+      dropInternalAccess: config.dropInternalAccess || kept?.internal === true,
+    }),
   };
 }
 
@@ -84,13 +89,14 @@ export interface SettingInForce {
   readonly source: string;
 }
 
-export function settingsInForce(config: Config, pool: PoolFile | undefined): SettingInForce[] {
+export function settingsInForce(config: NodeConfig, pool: PoolFile | undefined): SettingInForce[] {
+  const served = pool && withSettings(pool, config);
   return allSettings.map(([name, { key, isUntold }]) => {
     const source = config.sources[name];
     const isOverridden = source !== "default" && LIVE_SETTINGS.includes(name);
     const recorded = pool === undefined || isOverridden ? undefined : RECORDED[name]?.(pool);
     if (recorded !== undefined) return { key, value: valueInWords(recorded), source: "pool.json" };
-    const value = valueInWords(config[name]);
+    const value = valueInWords((served && RECORDED[name]?.(served)) ?? config[name]);
     // User information and options of a URL can hold a password.
     return { key, value: isUntold ? value.replaceAll(/(?<=\/\/).*@|\?.*/g, "") : value, source };
   });

@@ -19,19 +19,32 @@ export interface GuardSettings extends GuestChecks {
   readonly allowMetadata: boolean | undefined;
   /** Absent: the platform's addresses. */
   readonly metadataAddress?: string[] | undefined;
+  /** Before release 0.2.0, only pool.json set the drop rules. They stay in force until the settings agree with it. */
+  readonly keepsPoolDrops?: true | undefined;
 }
 
 export type GuardConfig = {
   readonly [Check in keyof GuestChecks]: GuestChecks[Check] | undefined;
 } & Partial<Pick<GuardSettings, "allowMetadata" | "metadataAddress">> & {
-    readonly [Path in "cniConfDir" | "guardsPath" | "ledgerPath" | "nodeMemoryPath"]: string;
+    readonly [Path in GuardPath]: string;
   };
+type GuardPath =
+  | "cniConfDir"
+  | "guardsPath"
+  | "ledgerPath"
+  | "nodeMemoryPath"
+  | "guestMtuPath"
+  | "hostsPath";
 
 const MAX_BYTES = 4_096;
 
 /** Flags come first, then guards.json, then the conflist of an earlier version. A new node gets both guards. */
 export async function chooseGuestChecks(config: GuardConfig): Promise<GuardSettings> {
   const before = (await readStored(config.guardsPath)) ?? (await inherited(config));
+  // A broker of release 0.2.0 or later leaves at least one of these three.
+  const isEarlier =
+    before.allowMetadata === undefined &&
+    ![config.guestMtuPath, config.hostsPath].some((path) => existsSync(path));
   return {
     guestIsolation: config.guestIsolation ?? before.guestIsolation,
     guestMacCheck: config.guestMacCheck ?? before.guestMacCheck,
@@ -39,6 +52,7 @@ export async function chooseGuestChecks(config: GuardConfig): Promise<GuardSetti
     plainPortsOpen: config.guestIsolation === undefined ? before.plainPortsOpen : undefined,
     allowMetadata: config.allowMetadata ?? before.allowMetadata,
     metadataAddress: config.metadataAddress ?? before.metadataAddress,
+    keepsPoolDrops: before.keepsPoolDrops ?? (isEarlier || undefined),
   };
 }
 
@@ -52,9 +66,10 @@ export async function storeGuestChecks(
     allowMetadata,
     metadataAddress,
     plainPortsOpen,
+    keepsPoolDrops,
   }: GuardSettings,
 ): Promise<void> {
-  const text = `${JSON.stringify({ guestIsolation, guestMacCheck, firstTakeover, allowMetadata, metadataAddress, plainPortsOpen }, undefined, 2)}\n`;
+  const text = `${JSON.stringify({ guestIsolation, guestMacCheck, firstTakeover, allowMetadata, metadataAddress, plainPortsOpen, keepsPoolDrops }, undefined, 2)}\n`;
   if ((await readBounded(path, MAX_BYTES)) !== text) await replaceFile(path, text, 0o644);
 }
 
@@ -68,6 +83,7 @@ async function readStored(path: string): Promise<GuardSettings | undefined> {
     allowMetadata,
     metadataAddress,
     plainPortsOpen,
+    keepsPoolDrops,
   } = fieldsOf(text);
   if (
     (typeof guestIsolation === "boolean" || guestIsolation === "strict") &&
@@ -82,6 +98,7 @@ async function readStored(path: string): Promise<GuardSettings | undefined> {
       plainPortsOpen: plainPortsOpen === true || undefined,
       allowMetadata,
       metadataAddress,
+      keepsPoolDrops: keepsPoolDrops === true || undefined,
     };
   throw new BrokerError(
     "invalid-config",

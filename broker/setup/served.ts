@@ -12,6 +12,7 @@ import {
   valueInWords,
   withSettings,
 } from "#config/in-force.ts";
+import { overrideReports } from "#config/pool-overrides.ts";
 import { webListenerOf } from "#config/web-settings.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
@@ -62,12 +63,11 @@ export function createServed(
         next,
         commands,
       })),
+      ...overrideReports(recorded, config),
       ...settingChanges(config, wanted).map((why) => problemOf("settings/changed", { why })),
     ];
     health.warn("settings", () => reports);
     for (const { what, why, next } of reports) log.warn(`${what}: ${why}; ${next}`);
-    for (const { name, from, to } of poolChanges(recorded, served))
-      log.info(`${name} is ${to}: the setting overrides ${from} in pool.json`);
   }
 
   function tellLeftOut(): void {

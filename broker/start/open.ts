@@ -18,6 +18,7 @@ import { replaceFile } from "#state/replace-file.ts";
 import { asError } from "#core/errors.ts";
 import { problemOf } from "#core/problems/table.ts";
 import type { Config } from "#config/load.ts";
+import { omitsDrops } from "#config/pool-overrides.ts";
 import { openLedger } from "#broker/stores/ledger-folder.ts";
 import { type Netlink, openNetlink } from "#broker/linux/netlink/netlink.ts";
 import { takeNamespaceLock } from "#broker/linux/namespace-lock.ts";
@@ -80,10 +81,12 @@ export interface Host extends Omit<ServicesOptions, keyof Adapters>, Adapters {
   readonly opened: AsyncDisposableStack;
 }
 
-export const withGuardSettings = async (asked: Config): Promise<Config & GuardSettings> => ({
-  ...asked,
-  ...(await chooseGuestChecks(asked)),
-});
+export async function withGuardSettings(asked: Config): Promise<Config & GuardSettings> {
+  const guards = await chooseGuestChecks(asked);
+  // Once the settings block all that pool.json blocks, the upgrade has nothing left to keep.
+  const pool = guards.keepsPoolDrops && (await readServedPool(asked.poolFile));
+  return { ...asked, ...guards, keepsPoolDrops: (pool && omitsDrops(pool, asked)) || undefined };
+}
 
 export async function open(
   asked: Config,

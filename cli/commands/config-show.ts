@@ -12,7 +12,8 @@ import {
   idleSettings,
   settingsInForce,
 } from "#config/in-force.ts";
-import type { Config } from "#config/load.ts";
+import type { NodeConfig } from "#config/pool-overrides.ts";
+import { chooseGuestChecks } from "#conflist/guest-checks.ts";
 import { toBrokerError } from "#core/errors.ts";
 import { type PoolFile, readPoolFile } from "#state/pool-file.ts";
 
@@ -41,7 +42,12 @@ export function configShowCommand(context: Context): Command {
         context.terminal.err(`warning: ${why}; these are the settings of the next start\n`);
         return [];
       });
-    const settings = rowsOf(config, await readPoolFile(config.poolFile), running);
+    const guards = await chooseGuestChecks(config).catch(() => undefined);
+    const settings = rowsOf(
+      { ...config, keepsPoolDrops: guards?.keepsPoolDrops },
+      await readPoolFile(config.poolFile),
+      running,
+    );
     await showAnswer(context, command, { file: config.configFile, settings }, (wide) =>
       formatTable(
         ["SETTING", "VALUE", "SOURCE", "NOTE"],
@@ -54,7 +60,7 @@ export function configShowCommand(context: Context): Command {
 }
 
 function rowsOf(
-  config: Config,
+  config: NodeConfig,
   pool: PoolFile | undefined,
   running: readonly SettingInForce[],
 ): Row[] {

@@ -7,6 +7,8 @@ import { readPoolFile } from "#state/pool-file.ts";
 import { BrokerError, inWords, toBrokerError } from "#core/errors.ts";
 import type { Context } from "#cli/context.ts";
 import { idleSettings } from "#config/in-force.ts";
+import { overrideReports } from "#config/pool-overrides.ts";
+import { chooseGuestChecks } from "#conflist/guest-checks.ts";
 import { configShowCommand } from "./config-show.ts";
 import { outputOption, showAnswer } from "#cli/output.ts";
 
@@ -44,8 +46,15 @@ export function configCommand(context: Context): Command {
     const idle = idleSettings(merged, pool);
     for (const { key, why, next } of idle)
       context.terminal.err(`warning: ${key} has no effect: ${why}\nnext: ${next}\n`);
+    const guards = pool && (await chooseGuestChecks(merged).catch(() => undefined));
+    const differences =
+      pool === undefined
+        ? []
+        : overrideReports(pool, { ...merged, keepsPoolDrops: guards?.keepsPoolDrops });
+    for (const { what, why, next } of differences)
+      context.terminal.err(`warning: ${what}: ${why}\nnext: ${next}\n`);
     const settings = Object.values(config.sources).filter((source) => source === "file").length;
-    await showAnswer(context, check, { file, valid: true, settings, idle }, () =>
+    await showAnswer(context, check, { file, valid: true, settings, idle, differences }, () =>
       settings === 0 ? `${file} is absent or empty: the defaults apply\n` : `${file} is valid\n`,
     );
   });

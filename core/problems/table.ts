@@ -19,6 +19,7 @@ import {
   fill,
   fillRemedy,
 } from "./row.ts";
+import { SETTING_PROBLEMS } from "./settings.ts";
 import { STORE_PROBLEMS } from "./store.ts";
 import { TRAFFIC_PROBLEMS } from "./traffic.ts";
 
@@ -34,6 +35,7 @@ export const PROBLEMS = {
   ...PORT_PROBLEMS,
   ...PROVISION_PROBLEMS,
   ...ROUTER_PROBLEMS,
+  ...SETTING_PROBLEMS,
   ...STORE_PROBLEMS,
   ...TRAFFIC_PROBLEMS,
 };

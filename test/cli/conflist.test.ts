@@ -48,5 +48,9 @@ test.each([
   const result = await runCommand(["conflist", "--write", "--make-default", ...folders]);
   expect(result.code, result.err).toBe(0);
   const config = await loadConfig({ flags: { cniConfDir: path, stateDir: state.path } });
-  expect(await chooseGuestChecks(config)).toEqual({ ...guards, firstTakeover: true });
+  expect(await chooseGuestChecks(config)).toEqual({
+    ...guards,
+    firstTakeover: true,
+    keepsPoolDrops: true,
+  });
 });

@@ -79,7 +79,10 @@ test.each(ofNode)("a reload applies or reports %s", async (name, setting) => {
     const value = valueInWords(wanted?.[name]);
     if (wanted === undefined || sample === undefined || value === before) continue;
     await served.reload(async () => wanted);
-    if (inForce() === value) expect(health.warnings()).toEqual([]);
+    const differs = ["dns", "dropCidr", "dropInternalAccess"].includes(name)
+      ? [expect.stringContaining("differs from pool.json")]
+      : [];
+    if (inForce() === value) expect(health.warnings()).toEqual(differs);
     else expect(health.warnings().join("\n")).toMatch(/(systemctl|cocoon-net) \w+/);
     await served.reload(async () => config);
     expect([inForce(), health.warnings()]).toEqual([before, []]);

@@ -23,6 +23,8 @@ const configIn = (folder: string) => ({
   guardsPath: join(folder, "guards.json"),
   ledgerPath: join(folder, "ledger"),
   nodeMemoryPath: join(folder, "node.json"),
+  guestMtuPath: join(folder, "vm-network-mtu"),
+  hostsPath: join(folder, "hosts"),
 });
 
 test.each([
@@ -54,6 +56,7 @@ test.each([
     ...expected,
     firstTakeover: !hasLedger,
     allowMetadata: isNew ? false : undefined,
+    keepsPoolDrops: isNew ? undefined : true,
   });
 
   // The next start has no flags, and finds a ledger and our conflist.

@@ -60,7 +60,8 @@ export async function checkTraffic(
     throw new BrokerError("not-ready", `no probe can be attached: ${notServing}`, {
       hint: "run cocoon-net doctor",
     });
-  const file = withSettings(await readServedPool(config.poolFile), config);
+  const { keepsPoolDrops } = await chooseGuestChecks(config);
+  const file = withSettings(await readServedPool(config.poolFile), { ...config, keepsPoolDrops });
   const mtu = (await readLinks(bridge))[0]?.mtu ?? 0;
   const gateways = blocksOf(file).map(({ gateway }) => gateway);
   const isLeased = (ip: Ip) =>
