@@ -37,7 +37,7 @@ test("the MAC of a VM without a name stands for that VM", async () => {
   expect(await json(`reserve --vm ${mac}`)).toMatchObject({ ip, mac });
   expect(await run(`reserve --remove --vm ${mac}`)).toContain(ip);
   expect((await attempt(`vm release ${mac}`)).stderr).toContain("still runs");
-  await node.vms.unplug(mac);
+  node.vms.unplug(mac);
   await expect
     .poll(async () => (await attempt(`vm release ${mac}`)).stdout)
     .toBe(`released ${ip}\n`);
@@ -79,7 +79,7 @@ test("no route gives a VM more than 32 MACs", async () => {
   const macs = Array.from({ length: 33 }, (_, index) => client(100 + index));
   const [extra = "", ...allowed] = macs;
   await run(`vm set many --mac ${allowed.join(",")}`);
-  const { ask } = node.broker;
+  const ask = node.broker.ask.bind(node.broker);
   expect((await ask("PUT", "/v1/vms/many", { macs })).status).toBe(400);
   expect((await ask("POST", "/v1/reservations", { vm: "many", mac: extra })).status).toBe(400);
   expect(
@@ -92,7 +92,7 @@ test("no route gives a VM more than 32 MACs", async () => {
 test("a request for a dry run changes nothing on the control socket", async () => {
   const mac = client(5);
   const ip = await node.vms.boot(mac);
-  await node.vms.unplug(mac);
+  node.vms.unplug(mac);
   const control = join(node.folder, "control.sock");
   const path = `/v1/leases/${short(mac)}`;
   expect((await askSocket(control, "DELETE", `${path}?dry_run`)).status).toBe(400);
