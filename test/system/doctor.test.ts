@@ -126,8 +126,8 @@ test("rules that the Go version left", async () => {
   const [finding] = await found("go version");
   expect(finding).toMatchObject({ state: "warning" });
   const remedy = /: (iptables.*)$/.exec(finding?.remedy ?? "")?.[1] ?? "";
-  expect(remedy).toContain(`-D ${rule.join(" ")}`);
-  await node.exec(remedy.split(" "));
+  expect(finding?.commands?.[0]?.join(" ")).toContain(`-D ${rule.join(" ")}`);
+  await node.exec(["sh", "-c", remedy]);
   expect(await found("go version")).toEqual([]);
 });
 
