@@ -7,8 +7,8 @@ const FAILS = { severity: "problem" } as const;
 const FIREWALLD = "firewall-cmd --permanent";
 const ZONE = `${FIREWALLD} --zone=cocoon-net`;
 const POLICY = `${FIREWALLD} --policy=cocoon-net-out`;
-const NEW_ZONE = `${FIREWALLD} --new-zone=cocoon-net && ${ZONE} --change-interface={bridge} && ${ZONE} --add-service=dhcp`;
-const NEW_POLICY = `${FIREWALLD} --new-policy=cocoon-net-out && ${POLICY} --add-ingress-zone=cocoon-net --add-egress-zone=ANY && ${POLICY} --set-target=ACCEPT`;
+const NEW_ZONE = `${FIREWALLD} --new-zone=cocoon-net && ${ZONE} --change-interface {bridge} && ${ZONE} --add-service=dhcp`;
+const NEW_POLICY = `${FIREWALLD} --new-policy=cocoon-net-out && ${POLICY} --add-ingress-zone=cocoon-net && ${POLICY} --add-egress-zone=ANY && ${POLICY} --set-target=ACCEPT`;
 
 export const TRAFFIC_PROBLEMS = {
   "lost DHCP requests": {
