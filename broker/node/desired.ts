@@ -267,8 +267,18 @@ export const internalRanges = (network: NodeNetwork): readonly Prefix[] =>
 
 function postroutingRules(network: NodeNetwork): readonly string[] {
   if (!network.masquerade) return [];
-  return blocksOf(network).flatMap(({ subnet }) => masqueradeRules(network, subnet));
+  const rules = blocksOf(network).flatMap(({ subnet }) => masqueradeRules(network, subnet));
+  const canReceiveVms = (network.clusterCidrs ?? []).length + sharedSubnets(network).length > 0;
+  return canReceiveVms ? [...OPEN_CONNECTIONS, ...rules] : rules;
 }
+
+/**
+ * To conntrack, a migrated VM's next segment starts a connection, although an outside host opened it. A segment from an ephemeral
+ * port to a service's port is still masqueraded: the VM opened that connection, and must get its reset.
+ */
+const OPEN_CONNECTIONS = ["--sport 0:32767", "--dport 32768:65535"].map(
+  (ports) => `-p tcp -m tcp ${ports} ! --tcp-flags FIN,SYN,RST,ACK SYN -j RETURN`,
+);
 
 function masqueradeRules(network: NodeNetwork, subnet: Prefix): readonly string[] {
   const source = `-s ${formatPrefix(subnet)} `;
