@@ -6,7 +6,7 @@ import type { PoolFile } from "#state/pool-file.ts";
 import { readBounded } from "#state/read-bounded.ts";
 import { replaceFile } from "#state/replace-file.ts";
 import type { Config } from "./load.ts";
-import { settings } from "./schema.ts";
+import { type SettingName, settings } from "./schema.ts";
 
 /**
  * - `copied`: a backup and a replacement both get it as it is.
@@ -83,17 +83,35 @@ const CHOICES = {
   makeDefault: "makeDefault",
 } as const satisfies Record<Copied<typeof POOL_PARTS>, keyof Config>;
 
-/** The broker's settings that guests depend on. They stand in the operator's config file, so a difference is only reported. */
-const COMPARED = [
-  "noMasqueradeCidr",
-  "skipIptables",
-  "dhcpLeaseSeconds",
-  "dhcpAllowRelay",
-  "dhcpLeasesPerPort",
-  "dhcpDomain",
-  "dhcpSearch",
-  "dhcpNtp",
-] as const satisfies readonly (keyof Config)[];
+/** Settings that describe the machine or its process, and not the node. A replacement has its own. */
+const OF_MACHINE: readonly SettingName[] = [
+  "platform",
+  "nodeName",
+  "stateDir",
+  "leaseFile",
+  "socket",
+  "controlSocket",
+  "cniConfDir",
+  "cniBinDir",
+  "store",
+];
+
+/** Settings that the node remembers in guards.json, which is copied. */
+const IN_GUARDS: readonly SettingName[] = [
+  "guestIsolation",
+  "guestMacCheck",
+  "allowMetadata",
+  "metadataAddress",
+];
+
+/**
+ * Every other setting of the broker, so that a new one cannot be missed. They stand in the operator's config file, so a difference
+ * is only reported. Their values go to the store: a setting that can hold a secret belongs in {@link OF_MACHINE}.
+ */
+const COMPARED = Object.keys(settings)
+  .filter((name): name is SettingName => name in settings)
+  .filter((name) => settings[name].usedBy.some((command) => command === "daemon"))
+  .filter((name) => ![...OF_MACHINE, ...IN_GUARDS, ...Object.values(CHOICES)].includes(name));
 
 const MAX_FILE = 4 * 2 ** 20;
 
