@@ -7,6 +7,7 @@ import type { CentralStore } from "#cluster/central-store.ts";
 import { leasedOn, setDrain } from "#cluster/drain-node.ts";
 import { readNodes } from "#cluster/read-nodes.ts";
 import type { Context } from "#cli/context.ts";
+import { warnOfMovedVms } from "./moved-vms.ts";
 import { pause } from "#io/wait.ts";
 
 const PERIOD = 2 * SECOND;
@@ -29,7 +30,9 @@ export async function drainNode(
       signal.throwIfAborted();
     }
   });
-  terminal.err(`done: ${node} is drained, and none of its addresses is in use\n`);
+  const moved = await warnOfMovedVms(terminal, central, node);
+  const where = moved === 0 ? "" : " there";
+  terminal.err(`done: ${node} is drained, and none of its addresses is in use${where}\n`);
 }
 
 /** It says that it gives nothing away, and the store knows of nobody there. */

@@ -11,6 +11,7 @@ import { requireConsent } from "#cli/consent.ts";
 import type { Context } from "#cli/context.ts";
 import { showAnswer } from "#cli/output.ts";
 import { planInWords } from "#cli/plan-text.ts";
+import { warnOfMovedVms } from "./moved-vms.ts";
 
 export interface ForgetOptions {
   readonly confirmPoweredOff?: boolean;
@@ -69,6 +70,7 @@ export async function forgetByName(
       ],
     }),
   );
+  await warnOfMovedVms(terminal, central, node, leaving.epoch);
   if (dryRun) return;
   await requireConsent(context, {
     yes: confirmPoweredOff,

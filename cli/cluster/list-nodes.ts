@@ -1,7 +1,7 @@
 // cocoon-net nodes: each node with its status, its blocks and what it says of itself.
 
 import type { Command } from "commander";
-import { formatPrefix, guestAddresses } from "#core/address/prefix.ts";
+import { type Prefix, formatPrefix, guestAddresses, isSingle } from "#core/address/prefix.ts";
 import { BlockIndex } from "#core/cluster/block-index.ts";
 import { isSame } from "#core/cluster/move.ts";
 import { ownerOf } from "#cluster/moves/move-record.ts";
@@ -23,7 +23,7 @@ export async function listNodes(context: Context, command: Command): Promise<voi
     context,
     command,
     nodes.map((seen) => forPrograms(seen, context.now())),
-    (wide) => nodeTable(nodes, wide, context.now()),
+    (wide) => nodeTable(nodes, wide, context),
   );
   tellNonsense(context.terminal, nonsense);
   tellMoves(context, moves, nodes);
@@ -85,7 +85,16 @@ function problemText(seen: SeenNode): string {
   return oneLine(worst.what) + (others.length === 0 ? "" : ` (and ${others.length} more)`);
 }
 
-function nodeTable(nodes: readonly SeenNode[], wide: boolean, now: number): string {
+/** Each address that has moved to the node is a block of its own, and a hundred of them fit on no screen. */
+function countedBlocks(blocks: readonly Prefix[]): string {
+  const subnets = blocks.filter((block) => !isSingle(block)).map(formatPrefix);
+  const moved = blocks.length - subnets.length;
+  return [...subnets, ...(moved === 0 ? [] : [`+${moved} moved`])].join(" ");
+}
+
+function nodeTable(nodes: readonly SeenNode[], wide: boolean, context: Context): string {
+  const now = context.now();
+  const isCounted = context.terminal.screen !== undefined && !wide;
   const header = ["NODE", "STATUS", "SUBNET", "USED", "LAG", "VERSION", "SEEN"];
   const hasProblems = nodes.some((seen) => problemsOfNode(seen).length > 0);
   const rows = nodes.map((seen) => {
@@ -94,7 +103,7 @@ function nodeTable(nodes: readonly SeenNode[], wide: boolean, now: number): stri
     return [
       node,
       status,
-      blocks.map(formatPrefix).join(" ") || "-",
+      (isCounted ? countedBlocks(blocks) : blocks.map(formatPrefix).join(" ")) || "-",
       record === undefined ? "-" : `${record.used} of ${sizeOf(seen)}`,
       record?.lag === undefined ? "-" : `${record.lag} s`,
       record?.version || "-",
