@@ -86,7 +86,7 @@ export function whyCommand(context: Context): Command {
       await show(
         context,
         command,
-        question,
+        { ...question, hasStore: config.store !== undefined },
         (await hasLeft(config, subject)) && at === undefined
           ? {
               ...found,
@@ -179,7 +179,7 @@ async function portsOf(
 async function show(
   context: Context,
   command: Command,
-  { subject, at }: Question,
+  { subject, at, hasStore }: Question & { readonly hasStore: boolean },
   found: Explanation,
   all: readonly Problem[],
   ports: readonly (PortFacts | undefined)[],
@@ -211,7 +211,7 @@ async function show(
         details: [...notes, ...blocking.map(({ what, why }) => `${what}: ${why}`)]
           .map(oneLine)
           .join("\n  "),
-        hint: "for a VM, try its MAC or port, check its DHCP client, and run cocoon-net doctor. To search other nodes: cocoon-net why --cluster <name>",
+        hint: `for a VM, try its MAC or port, check its DHCP client, and run cocoon-net doctor${hasStore ? ". To search other nodes: cocoon-net why --cluster <name>" : ""}`,
       },
     );
   const problems = [...new Set([...own, ...blocking])];
@@ -246,7 +246,7 @@ async function show(
       ports.some((port) => port !== undefined)
         ? `To follow its packets: cocoon-net doctor --traffic ${oneLine(shellWord(subject))}\n`
         : "",
-      address?.excluded === undefined || notes.length > 0
+      address?.excluded === undefined || notes.length > 0 || !hasStore
         ? ""
         : `In a cluster, try: cocoon-net why --cluster ${subject}\n`,
     ]
