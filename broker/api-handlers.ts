@@ -7,7 +7,7 @@ import { decideSetAside } from "#core/decide/set-aside.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import { isHandedOver } from "#core/ledger/handed-over.ts";
 import type { Lease } from "#core/ledger/lease.ts";
-import { describeLessee } from "#core/ledger/static-lease.ts";
+import { describeLessee, isOfGroup } from "#core/ledger/static-lease.ts";
 import type { Pool } from "#core/address/range.ts";
 import type { ForgetAnswer, StatusAnswer } from "#api/contract.ts";
 import type { ApiHandlers, ForgetWish } from "#broker/api/handlers.ts";
@@ -68,7 +68,8 @@ export function createApiHandlers(options: ApiHandlersOptions): ApiHandlers {
       const usage =
         look && lease !== undefined ? ((await options.usageOf(lease)) ?? "") : undefined;
       const present = await options.routeStands(ip);
-      const mac = lease && isHandedOver(leasing.ledger, pool, lease) ? undefined : lease?.mac;
+      const hasNone = lease && (isHandedOver(leasing.ledger, pool, lease) || isOfGroup(lease));
+      const mac = hasNone ? undefined : lease?.mac;
       return {
         ...addressView(leasing.ledger, pool, ip, clock.ahead(), options.portOf, options.stateOf),
         route: { present, expected: lease?.state === "leased" && lease.routed },

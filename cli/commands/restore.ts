@@ -2,7 +2,7 @@
 
 import { Argument, Command, Option } from "commander";
 import type { CopiedLease } from "#core/decide/take-copy.ts";
-import { ownerInWords } from "#core/ledger/lease.ts";
+import { lesseeInWords } from "#core/ledger/static-lease.ts";
 import type { Restoration } from "#broker/offline/ledger-copies.ts";
 import { SHOWN, requireConsent, shown } from "#cli/consent.ts";
 import type { Context } from "#cli/context.ts";
@@ -80,7 +80,7 @@ function answerOf(
   { dryRun, quarantine }: { readonly dryRun: boolean; readonly quarantine: boolean },
 ) {
   const rowOf = ({ copied, present }: CopiedLease): Row => {
-    const [before, now] = [ownerInWords(copied.owner), ownerInWords(present?.owner)];
+    const [before, now] = [lesseeInWords(copied), lesseeInWords(present ?? { ip: copied.ip })];
     return { ip: copied.ip, copied: before, present: now, afterwards: before };
   };
   return {

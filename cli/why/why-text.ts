@@ -50,10 +50,10 @@ export function addressText(answer: AddressAnswer, now: number, port?: PortFacts
     ["route", routeInWords(route)],
     [
       "neighbour",
-      neighbour === undefined
-        ? "none"
-        : answer.reservedFor?.endsWith("(floating)") === true
-          ? `learned by ARP; ip neighbour show ${answer.ip} names the holder`
+      answer.lease?.state === "leased" && answer.lease.owner.endsWith("(floating)")
+        ? `learned by ARP; ip neighbour show ${answer.ip} names the holder`
+        : neighbour === undefined
+          ? "none"
           : `${neighbour.mac}${neighbour.state === undefined ? "" : ` (${neighbour.state})`}`,
     ],
   );

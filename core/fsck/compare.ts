@@ -4,7 +4,7 @@ import type { Ip, Mac } from "#core/address/address.ts";
 import type { Difference } from "./difference.ts";
 import type { Finding } from "#core/events.ts";
 import { type Lease, describeOwner, showsUse } from "#core/ledger/lease.ts";
-import { isFloating, neighbourOf } from "#core/ledger/static-lease.ts";
+import { describeLessee, isFloating, neighbourOf } from "#core/ledger/static-lease.ts";
 import { isOfPool } from "#core/space/pool.ts";
 import type { HostRoute, MirrorEntry, NamespaceSighting } from "#core/ports.ts";
 import { SECOND_LOOK } from "#core/limits.ts";
@@ -125,9 +125,7 @@ function pools({ pool, leases, poolFile }: Survey): Difference[] {
   );
   return [
     ...poolFile.map((detail): Difference => ({ kind: "pool-file", about: "pool.json", detail })),
-    ...outside.map((lease) =>
-      ofLease("outside-pool", lease, `held by ${describeOwner(lease.owner)}`),
-    ),
+    ...outside.map((lease) => ofLease("outside-pool", lease, `held by ${describeLessee(lease)}`)),
   ];
 }
 
