@@ -86,6 +86,7 @@ function oneByOne(
 
 export default defineConfig({
   test: {
+    globalSetup: ["./test/setup/own-network.ts"],
     reporters: ["default", new SummaryReporter()],
     projects: [
       unit("unit", { isolate: false }),

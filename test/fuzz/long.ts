@@ -8,6 +8,9 @@ import { reportPath, tellReport } from "#test/kit/run-report.ts";
 import { attackPools } from "./attack-pools.ts";
 import { GROWTH, runCampaign } from "./campaign.ts";
 import { testSeed } from "#test/kit/seed.ts";
+import { leaveMachineNetwork } from "#test/setup/own-network.ts";
+
+leaveMachineNetwork();
 
 /** Of each kind of input, what must get past the first length check. */
 const SHARE = 0.5;

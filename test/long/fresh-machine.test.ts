@@ -3,7 +3,8 @@
 
 import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { attempt, run, start } from "#test/kit/process.ts";
+import { machineNetwork } from "#test/kit/machine-network.ts";
+import { run } from "#test/kit/process.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 import { type BareRoot, bareRoot } from "#test/packaging/bare-root.ts";
 
@@ -28,9 +29,8 @@ describe.each([
 
   beforeAll(async () => {
     const folder = undo.use(await temporaryFolder());
-    const machine = { exec: run, attempt, spawn: start };
     // Many machines have this dynamically linked busybox, which cannot run in a guest.
-    root = await bareRoot({ release, include: "make,busybox" }, folder.path, machine);
+    root = await bareRoot({ release, include: "make,busybox" }, folder.path, machineNetwork);
     // As whoever clones it gets it: what is not committed is not there.
     const clone = join(root.path, CLONE);
     await run(["git", "clone", "--quiet", "--depth=1", `file://${CHECKOUT}`, clone]);

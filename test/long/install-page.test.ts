@@ -5,7 +5,7 @@ import { basename, join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { makePackages } from "#packaging/package.ts";
 import { namespaces } from "#test/kit/namespaces.ts";
-import { attempt, run, start } from "#test/kit/process.ts";
+import { machineNetwork } from "#test/kit/machine-network.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 import { type BareRoot, bareRoot, enterRoot } from "#test/packaging/bare-root.ts";
 import { WAYS, followNext, followWay } from "#test/packaging/install-page.ts";
@@ -39,9 +39,8 @@ describe.each([
   test.each(WAYS)("%s", { timeout: LIMIT_MS }, async (way) => {
     await using folder = await temporaryFolder();
     await using net = await namespaces("node");
-    const machine = { exec: run, attempt, spawn: start };
     // Packages come from the network that this machine has; the node has one of its own.
-    const online = await bareRoot({ release, include: "make" }, folder.path, machine);
+    const online = await bareRoot({ release, include: "make" }, folder.path, machineNetwork);
     const root = enterRoot(folder.path, net.node);
     for (const file of packages) await copyFile(file, join(root.path, DOWNLOADS, basename(file)));
 

@@ -8,7 +8,8 @@ import { PRIVATE_FOLDER, buildDeb } from "#packaging/deb.ts";
 import { packageVersion } from "#packaging/package.ts";
 import { layOutFolder, put } from "#packaging/tree.ts";
 import { namespaces } from "#test/kit/namespaces.ts";
-import { attempt, run, start } from "#test/kit/process.ts";
+import { machineNetwork } from "#test/kit/machine-network.ts";
+import { run } from "#test/kit/process.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 import { copyNetworkFiles, enterRoot } from "#test/packaging/bare-root.ts";
 import { commandsOf } from "#test/packaging/install-page.ts";
@@ -90,10 +91,7 @@ async function prepareRoot(root: string, way: keyof typeof ways) {
     // ctr ignores the plugin folder in containerd's configuration.
     "ln -s /usr/lib/cni /opt/cni/bin",
   ];
-  await enterRoot(root, { exec: run, attempt, spawn: start }).run(
-    ["sh", "-ec", script.join("\n")],
-    { limit: LIMIT_MS },
-  );
+  await enterRoot(root, machineNetwork).run(["sh", "-ec", script.join("\n")], { limit: LIMIT_MS });
 }
 
 test("the README has the install page's commands", async () => {

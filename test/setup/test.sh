@@ -12,7 +12,7 @@ if [ "${1:-}" = --job ]; then
   results=$2 name=$3
   shift 3
   # Jobs that run together need separate caches.
-  set -- vitest run --no-cache --fsModuleCachePath "node_modules/.vitest-cache/$name" "$@"
+  set -- test/setup/own-network.sh vitest run --no-cache --fsModuleCachePath "node_modules/.vitest-cache/$name" "$@"
   case $name in unit*) ;; *) set -- test/setup/lane.sh "$@" ;; esac
   # An emulated machine and a kubelet have deadlines of their own, which a starved process misses.
   case $name in long-systemd | kubernetes) set -- nice -n -10 "$@" ;; esac

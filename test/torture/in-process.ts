@@ -10,6 +10,9 @@ import { type Plan, makePlan } from "./generate.ts";
 import { episodeSeed } from "./random.ts";
 import { type Counts } from "./session.ts";
 import { shrink } from "./shrink.ts";
+import { leaveMachineNetwork } from "#test/setup/own-network.ts";
+
+leaveMachineNetwork();
 
 /** Operations of one episode: long enough for pools to fill, short enough to be shortened. */
 const EPISODE = 600;

@@ -10,6 +10,9 @@ import { plantedInCore } from "./planted-in-core.ts";
 import { plantedInJournal } from "./planted-in-journal.ts";
 import { type Edit, type Planted, plantedInBroker } from "./planted.ts";
 import { plantedInVms } from "#test/torture/vms/planted.ts";
+import { leaveMachineNetwork } from "#test/setup/own-network.ts";
+
+leaveMachineNetwork();
 
 const ROOT = resolve(import.meta.dirname, "../..");
 /** What the torture run needs of the tree. */

@@ -6,6 +6,9 @@ import { parseArgs } from "node:util";
 import { reportPath, tellReport } from "#test/kit/run-report.ts";
 import { tortureContainerd } from "./containerd-run.ts";
 import { tortureReally } from "./real-run.ts";
+import { leaveMachineNetwork } from "#test/setup/own-network.ts";
+
+leaveMachineNetwork();
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,

@@ -6,6 +6,9 @@ import { waitFor } from "#test/kit/wait-for.ts";
 import { buildRelease } from "./releases.ts";
 import { addNode, applyPool, openSite } from "./site.ts";
 import { dumpStore } from "./store-dump.ts";
+import { leaveMachineNetwork } from "#test/setup/own-network.ts";
+
+leaveMachineNetwork();
 
 const COMMANDS = [
   "cluster show",

@@ -6,6 +6,9 @@ import { parseArgs } from "node:util";
 import { start } from "#test/kit/process.ts";
 import { buildPlanted } from "./planted-program.ts";
 import { type PlantedInCluster, plantedInCluster } from "./planted.ts";
+import { leaveMachineNetwork } from "#test/setup/own-network.ts";
+
+leaveMachineNetwork();
 
 const LONG = join(import.meta.dirname, "long.ts");
 const LANE = join(import.meta.dirname, "../../setup/lane.sh");

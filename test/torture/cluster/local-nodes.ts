@@ -18,6 +18,9 @@ import { type RunningVm, announce, runVm } from "#test/kit/running-vm.ts";
 import { testSeed } from "#test/kit/seed.ts";
 import { openTap } from "#test/kit/tap.ts";
 import { randomFrom } from "#test/torture/random.ts";
+import { leaveMachineNetwork } from "#test/setup/own-network.ts";
+
+leaveMachineNetwork();
 
 const VMS = 6;
 /** Counted, not timed: a busy machine may stand still. */

@@ -26,6 +26,9 @@ import { violationsOf } from "./rules.ts";
 import { storeName } from "./store-choice.ts";
 import { countsOf, deedsIn, noteRound, readRounds, sumOf, tableOf } from "./tally.ts";
 import { NODES, World } from "./world.ts";
+import { leaveMachineNetwork } from "#test/setup/own-network.ts";
+
+leaveMachineNetwork();
 
 /** Shorter plans that are tried after a failure, each in a world of its own. */
 const TRIES = 12;

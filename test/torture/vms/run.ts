@@ -9,6 +9,9 @@ import { testSeed } from "#test/kit/seed.ts";
 import { episodeSeed } from "#test/torture/random.ts";
 import { runVmEpisode } from "./episode.ts";
 import { runRecordEpisode } from "./records.ts";
+import { leaveMachineNetwork } from "#test/setup/own-network.ts";
+
+leaveMachineNetwork();
 
 const EPISODE = 200;
 /** One episode in this many has named VMs. */
