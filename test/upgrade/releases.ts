@@ -3,12 +3,14 @@
 import { existsSync } from "node:fs";
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { machineNetwork } from "#test/kit/machine-network.ts";
 import { run } from "#test/kit/process.ts";
 
 export const RELEASES = [
   { commit: "11a00a46", hasCluster: false },
   { commit: "38001671", hasCluster: true },
   { commit: "a7482ab1", hasCluster: true },
+  { commit: "382ccd24", hasCluster: true },
 ];
 
 const ROOT = resolve(import.meta.dirname, "../..");
@@ -26,7 +28,7 @@ export async function buildRelease(commit: string): Promise<string> {
       ["test/setup/npm.sh"],
       [process.execPath, "build.ts"],
     ])
-      await run(command, { cwd, limit: BUILD_LIMIT_MS });
+      await machineNetwork.exec(command, { cwd, limit: BUILD_LIMIT_MS });
     await writeFile(join(cwd, "built"), "");
   }
   return join(cwd, "dist");

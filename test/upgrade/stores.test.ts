@@ -46,7 +46,10 @@ describe.each(RELEASES.filter(({ hasCluster }) => hasCluster))("$commit", ({ com
     if (source === "folder") await unpack(`${commit}/serve.tar.gz`, folder);
     else await node.cocoonNet("store", "restore", fixturePath(`${commit}/store.backup`));
     const server = await node.startServer();
-    for (const object of fixtureJson(`${commit}/objects.json`).items) {
+    for (const { status, ...rest } of fixtureJson(`${commit}/objects.json`).items) {
+      // A cool-down ends by the calendar. vm-release.test.ts checks it with a fixed clock.
+      if (status?.coolDownUntil !== undefined) continue;
+      const object = rest.spec.coolDownSeconds === undefined ? { ...rest, status } : rest;
       const { namespace, name } = object.metadata;
       const path = `/apis/${object.apiVersion}/${namespace ? `namespaces/${namespace}/` : ""}${object.kind.toLowerCase()}s/${name}`;
       expect((await server.get(path)).body, path).toMatchObject(
