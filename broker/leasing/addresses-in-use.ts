@@ -5,8 +5,11 @@ import type { Ip } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
 import { decideRecover } from "#core/decide/adopt-found.ts";
 import { listFirst } from "#core/first-few.ts";
+import type { Lease } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
+import { isFoundInNamespace } from "#core/ledger/vm.ts";
 import type { Evidence } from "#core/ports.ts";
+import { problemOf } from "#core/problems/table.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import type { ReportTrouble } from "#broker/problems.ts";
@@ -48,18 +51,25 @@ export function createUseKeeper(options: UseOptions): Keeper {
 }
 
 export function tellFound(found: readonly Ip[], { leasing, health, log }: Told): void {
-  const unknown = () => unknownHolders(leasing.ledger);
-  const message = unknown();
+  const { ledger } = leasing;
+  const message = foundAddresses(ledger, () => true);
   if (found.length === 0 || message === undefined) return;
-  health.warn("found", unknown);
+  health.warn("found", () => {
+    const pods = foundAddresses(ledger, isFoundInNamespace);
+    const others = foundAddresses(ledger, (lease) => !isFoundInNamespace(lease));
+    if (pods === undefined) return others;
+    const report = problemOf("found/pods", { why: pods });
+    return others === undefined ? report : [report, problemOf("found", { why: others })];
+  });
   log.warn({ found: found.length }, message);
 }
 
 /** Says which addresses are held for nobody known; undefined when none is. */
-function unknownHolders(ledger: Ledger): string | undefined {
+function foundAddresses(ledger: Ledger, counts: (lease: Lease) => boolean): string | undefined {
   const held: Ip[] = [];
-  for (const { ip, state, owner } of ledger.leases())
-    if (state === "leased" && owner.kind === "found") held.push(ip);
+  for (const lease of ledger.leases())
+    if (lease.state === "leased" && lease.owner.kind === "found" && counts(lease))
+      held.push(lease.ip);
   if (held.length === 0) return undefined;
   return `in use without a record, so not allocated: ${listFirst(held, SHOWN)}`;
 }

@@ -6,6 +6,10 @@ const MAKE_DEFAULT = "cocoon-net conflist --make-default";
 
 export const BRIDGE_PROBLEMS = {
   found: { what: "Addresses are in use by unknown holders", run: "cocoon-net leases unknown" },
+  "found/pods": {
+    what: "Pods that the broker has no record of, such as an earlier network's, use addresses",
+    advice: "no action is needed; each address returns to the pool after its pod has gone",
+  },
   strangers: {
     what: "Another program uses addresses of the pool",
     run: "cocoon-net leases --state quarantined",

@@ -31,6 +31,7 @@ test("what is in use without a record is kept from everyone, told, and given a r
   const end = new AbortController();
   const running = keeper.run(end.signal);
   await expect.poll(() => health.warnings().join()).toContain(address);
+  expect(health.warnings()).toEqual([expect.stringMatching(/^Pods .* returns to the pool after/)]);
   expect(ledger.lease(address)?.owner?.kind).toBe("found");
   expect(touch).toHaveBeenCalledOnce();
   end.abort();
