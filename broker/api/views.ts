@@ -11,7 +11,7 @@ import { describeReservation } from "#core/ledger/reservations.ts";
 import { describeLessee, isFloating, isOfGroup } from "#core/ledger/static-lease.ts";
 import { type VmState, vmNameOf } from "#core/ledger/vm.ts";
 import type { Offer } from "#core/ledger/offers.ts";
-import { poolSize } from "#core/space/pool.ts";
+import { isOfPool, poolSize } from "#core/space/pool.ts";
 import { formatPrefix, prefixLast } from "#core/address/prefix.ts";
 import type { Pool } from "#core/address/range.ts";
 import type { Millis } from "#core/time.ts";
@@ -113,6 +113,11 @@ export function poolView(ledger: Ledger, pool: Pool): PoolStatus {
     if (ledger.lease(ip)?.pool === pool.name) cooling--;
   }
   const reserved = idleReservations(ledger, pool);
+  let held = 0;
+  for (const ip of ledger.holders.addresses()) {
+    const record = ledger.lease(ip) ?? ledger.offer(ip) ?? ledger.reservations.at(ip);
+    if (record === undefined && isOfPool(pool, ip)) held++;
+  }
   const [first, ...blocks] = blocksOf(pool);
   return {
     name: pool.name,
@@ -120,7 +125,7 @@ export function poolView(ledger: Ledger, pool: Pool): PoolStatus {
     ...(first?.gateway === undefined ? {} : { gateway: first.gateway }),
     ...(blocks.length === 0 ? {} : { blocks }),
     size: Number(size),
-    free: Math.max(0, Number(size) - leased - offered - cooling - quarantined - reserved),
+    free: Math.max(0, Number(size) - leased - offered - cooling - quarantined - reserved - held),
     ...(reserved === 0 ? {} : { reserved }),
     leased,
     offered,

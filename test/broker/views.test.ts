@@ -40,3 +40,11 @@ test("one that is offered to the guest that was seen with it is listed as held",
   expect(addressView(ledger, node, ip("10.9.0.4"), 0).lease?.state).toBe("leased");
   expect(poolView(ledger, node)).toMatchObject({ free: 4, leased: 1, offered: 0 });
 });
+
+test("an address that a port holds without a lease is not counted as free", () => {
+  const ledger = new Ledger();
+  add(ledger, container("a"));
+  for (const held of ["10.9.0.1", "10.9.0.2", "10.9.0.3"])
+    ledger.holders.add(ip(held), { ports: ["other"], macs: [], isChecked: false });
+  expect(poolView(ledger, node)).toMatchObject({ size: 5, free: 3, leased: 1 });
+});
