@@ -20,6 +20,8 @@ const WINDOW = 256;
 const CHECKED_WINDOW = 16;
 /** ARP answers of checked ports keep back one address in this many at most, and so do those of other ports. */
 const POOL_SHARE = 4n;
+/** How many ports are asked together before the broker serves. */
+const PORTS_AT_START = 32;
 
 export interface ArpHoldersOptions {
   readonly bridge: Bridge;
@@ -43,6 +45,8 @@ interface AskedPort {
 export interface ArpHolders extends Keeper {
   /** Takes a link that may have changed. */
   setLink(index: number): void;
+  /** Asks the unexplained ports now, because a restart forgets their answers. */
+  askFirst(signal: AbortSignal): Promise<void>;
   /** The port has sent from the address without a lease. */
   sentFrom(port: number, ip: Ip): void;
 }
@@ -78,9 +82,16 @@ export function createArpHolders(options: ArpHoldersOptions): ArpHolders {
       .values()
       .some((mac) => leases.of(mac).length > 0);
 
+  /** One lease does not explain a second bridge or a NIC, which may lead to many machines. */
+  function isKnown(port: number): boolean {
+    const link = links.get(port);
+    const isOneMachine = link?.kind === "tun" || (link?.peer?.namespace ?? -1) >= 0;
+    return (isOneMachine && hasLease(port)) || isExplained(port);
+  }
+
   function questionsFor(port: number, { wait, sources, held }: AskedPort): readonly Ip[] {
     const window = isChecked(port) && wait > FIRST_WAIT ? CHECKED_WINDOW : WINDOW;
-    const next = hasLease(port) || isExplained(port) ? [] : nextAddresses(ledger, pool, window);
+    const next = isKnown(port) ? [] : nextAddresses(ledger, pool, window);
     return [...new Set([...held.keys(), ...sources, ...next])];
   }
 
@@ -96,7 +107,9 @@ export function createArpHolders(options: ArpHoldersOptions): ArpHolders {
     const wanted = questionsFor(port, state);
     const mac = links.bridge?.mac;
     state.sources.clear();
-    if (wanted.length === 0 || mac === undefined) return void ports.delete(port);
+    if ((wanted.length === 0 && isKnown(port)) || mac === undefined) return void ports.delete(port);
+    // The pool is full. The port is asked once an address is released.
+    if (wanted.length === 0) return;
     const answers = new Map<Ip, Mac>();
     const questions = wanted.map((ip) => ({ wanted: ip, sender: gatewayOf(ip) }));
     await kernel.scan(
@@ -137,6 +150,13 @@ export function createArpHolders(options: ArpHoldersOptions): ArpHolders {
   return {
     ...keeper,
     setLink: (index) => void follow(index),
+    async askFirst(signal) {
+      const unknown = [...ports].filter(([port]) => !isKnown(port));
+      // A checked port cannot send from a duplicate, so the others come first.
+      unknown.sort(([one], [other]) => Number(isChecked(one)) - Number(isChecked(other)));
+      const asked = unknown.slice(0, PORTS_AT_START);
+      await Promise.all(asked.map(([port, state]) => ask(port, state, signal).catch(trouble)));
+    },
     sentFrom(port, ip) {
       const state = isOfSubnets(pool, ip) ? follow(port) : undefined;
       if (state === undefined || state.held.has(ip) || state.sources.size >= CHECKED_WINDOW) return;

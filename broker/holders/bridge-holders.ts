@@ -40,6 +40,8 @@ export interface BridgeHoldersTask extends Task {
   catchUp(): void;
   /** Reads every link and namespace, and records the pods in them. */
   readAll(): Promise<void>;
+  /** Finds the holders that only ARP shows. Call it before the broker serves, once the guards know the ports. */
+  begin(signal: AbortSignal): Promise<void>;
 }
 
 export function createBridgeHolders(options: BridgeHoldersOptions): BridgeHoldersTask {
@@ -97,6 +99,10 @@ export function createBridgeHolders(options: BridgeHoldersOptions): BridgeHolder
       bridge.links.readAll();
       namespaces.readAll();
       await recordPods();
+    },
+    async begin(signal) {
+      namespaces.catchUp();
+      await arp.askFirst(signal);
     },
     run: (signal) => runTasks([keeper, arp], signal),
   };

@@ -11,7 +11,7 @@ import type { PeerAddresses } from "#broker/node/port-kernel.ts";
 
 export interface NamespaceHoldersOptions {
   readonly bridge: Bridge;
-  readonly addresses: Pick<PeerAddresses, "of" | "changes">;
+  readonly addresses: Pick<PeerAddresses, "of" | "changes" | "isNotified">;
   readonly isChecked: (port: number) => boolean;
 }
 
@@ -78,7 +78,7 @@ export class NamespaceHolders {
     for (const ip of changes.removed)
       if (ledger.holders.has(ip))
         for (const holder of this.#byId.values()) if (holder.ips.has(ip)) this.#due.add(holder);
-    for (const holder of added.length > 0 ? this.#empty : [])
+    for (const holder of added.length > 0 || !addresses.isNotified ? this.#empty : [])
       if (holder.macs.every((mac) => bridge.leases.of(mac).length === 0)) this.#due.add(holder);
     if (this.#due.size + added.length === 0) return;
     const found = [...this.#due].flatMap((holder) => this.#read(holder));

@@ -86,6 +86,7 @@ export async function setUpNetwork(host: Host): Promise<Network> {
   // The first ARP scan would take the pods of an earlier network for VMs.
   if (config.firstTakeover) await holders.readAll();
   await startGuards(host);
+  if (!config.firstTakeover) await holders.begin(host.signal);
   return { poolFile, mtu, keeper, uplinks, peerRoutes, holders };
 }
 
