@@ -1,4 +1,4 @@
-// A request for a dry run never acts, and oversized headers get their answer.
+// A request for a dry run never acts.
 
 import { once } from "node:events";
 import { request } from "node:http";
@@ -12,11 +12,10 @@ const withoutDryRun = routes.filter(
     route.method !== "GET" && !("body" in route && route.body.some((key) => key === "dryRun")),
 );
 
-async function ask(socketPath: string, method: string, path: string, body: string, more = {}) {
-  const headers = { "content-length": body.length, ...more };
+async function ask(socketPath: string, method: string, path: string, body: string) {
+  const headers = { "content-length": body.length };
   const sent = request({ socketPath, method, path, headers }).end(body);
   const [response] = await once(sent, "response");
-  sent.on("error", () => undefined);
   return { status: response.statusCode, text: await text(response) };
 }
 
@@ -42,11 +41,4 @@ test("dry_run=false acts", async () => {
   await using broker = await fakeBroker();
   const path = `/v1/leases/${lease.ip}?dry_run=false`;
   expect((await ask(broker.socket, "DELETE", path, "")).text).toContain('"released":true');
-});
-
-test("headers of megabytes get 431", async () => {
-  await using broker = await fakeBroker();
-  const large = "x".repeat(8 << 20);
-  for (let round = 0; round < 5; round++)
-    expect((await ask(broker.socket, "GET", "/v1/status", "", { large })).status).toBe(431);
 });

@@ -1,10 +1,26 @@
-// A browser with oversized cookies gets an answer from the web page.
+// Oversized headers get 431 from the broker and the web page, also for a client that reads only after it has sent everything.
 
+import { type NetConnectOpts, connect } from "node:net";
+import { text } from "node:stream/consumers";
 import { expect, test } from "vitest";
-import { sendRequest } from "#io/http.ts";
 import { startWebServer } from "#web/server.ts";
+import { fakeBroker } from "./fake-handlers.ts";
 
-test("headers of megabytes get 431", async () => {
+async function sendOversized(server: NetConnectOpts): Promise<string> {
+  await using socket = connect({ ...server, allowHalfOpen: true }).pause();
+  const request = `GET / HTTP/1.1\r\nHost: localhost\r\nCookie: ${"x".repeat(8 << 20)}\r\n\r\n`;
+  await new Promise<void>((resolve, reject) => {
+    socket.once("error", reject).write(request, (error) => (error ? reject(error) : resolve()));
+  });
+  return await text(socket.end());
+}
+
+test("the broker answers", async () => {
+  await using broker = await fakeBroker();
+  expect(await sendOversized({ path: broker.socket })).toMatch(/^HTTP\/1.1 431 /);
+});
+
+test("the web page answers", async () => {
   await using server = await startWebServer({
     host: "127.0.0.1",
     port: 0,
@@ -14,7 +30,6 @@ test("headers of megabytes get 431", async () => {
     isGuest: () => false,
     warn: () => undefined,
   });
-  const headers = { cookie: "x".repeat(8 << 20) };
-  for (let round = 0; round < 5; round++)
-    expect((await sendRequest(server.url, { headers })).resume().statusCode).toBe(431);
+  const port = Number(new URL(server.url).port);
+  expect(await sendOversized({ host: "127.0.0.1", port })).toMatch(/^HTTP\/1.1 431 /);
 });
