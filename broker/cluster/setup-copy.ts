@@ -1,7 +1,9 @@
 // Keeps the node's settings, guards and reservations in the store, for the machine that may replace it.
 
+import { ipToNumber } from "#core/address/address.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import type { Change } from "#core/ledger/record.ts";
+import { runs } from "#core/space/pool.ts";
 import { MINUTE, SECOND } from "#core/time.ts";
 import { problemOf } from "#core/problems/table.ts";
 import { RETRIES } from "#core/problems/row.ts";
@@ -10,6 +12,7 @@ import { setupChanges, setupText } from "#cluster/takeover/stored-setup.ts";
 import type { Config } from "#config/load.ts";
 import { RECORD_PARTS, readNodeSetup } from "#config/node-parts.ts";
 import type { PoolFile } from "#state/pool-file.ts";
+import { holdingsOf } from "#state/pool-holdings.ts";
 import type { StoreLink } from "./store-link.ts";
 
 const ABOUT = "setup-copy";
@@ -46,11 +49,14 @@ export function copySetup({ served, services, health }: SetupSource, storeLink: 
     recovered: () => health.clear(ABOUT),
     async keys({ central, member }) {
       const { config, recorded } = served;
+      const { ips } = holdingsOf(recorded).first;
       const text = setupText({
         epoch: member.epoch,
         ...(await readNodeSetup(config, recorded)),
         records: [...services.ledger.reservations.all(), ...services.ledger.vms.all()],
         subnetSize: recorded.ips?.length,
+        subnetRuns:
+          ips && runs(ips.map(ipToNumber)).map(([from, to]) => [Number(from), Number(to)]),
         blocks: recorded.blocks.map((block) => ({ ...block })),
       });
       return setupChanges(central.keys, recorded.nodeName, text);

@@ -5,12 +5,14 @@ import type { CloudHands, NodeMachine } from "#cluster/reclaim/cloud-hands.ts";
 import type { NodeRecord } from "#cluster/records.ts";
 import type { Place } from "#cluster/takeover/place.ts";
 import { type Config, cloudEnvironment } from "#config/load.ts";
+import { type Ip, ipv4FromUint } from "#core/address/address.ts";
 import { containsIp, formatPrefix, guestAddresses } from "#core/address/prefix.ts";
 import { planAdoption } from "#provision/adoption.ts";
 import { requireIdentity, withCloud } from "#provision/clouds.ts";
 import { directInit } from "#provision/direct-init.ts";
 import { settingsOf } from "#provision/goal.ts";
 import { readLocalFacts } from "#provision/local-facts.ts";
+import { LISTED_LIMIT } from "#provision/node-subnet.ts";
 import type { Step } from "#provision/plan.ts";
 import type { RemoteHands } from "#provision/remote-machine.ts";
 import { formatPoolFile, parsePoolFile, readPoolFile, writePoolFile } from "#state/pool-file.ts";
@@ -115,6 +117,11 @@ const handsOf = (remote: RemoteHands): HeirPool["hands"] => ({
   take: (machine, signal) => remote.take(remoteMachine(machine), signal),
 });
 
+const addressesOfRun = ([first, last]: readonly [number, number]): readonly Ip[] =>
+  Array.from({ length: Math.min(last - first + 1, LISTED_LIMIT) }, (_, at) =>
+    ipv4FromUint(first + at),
+  );
+
 /** The operator's word is all there is: nothing reaches the machine before, he says. */
 async function localPool(context: Context, config: Config, place: Place): Promise<HeirPool> {
   const { subnet, record, setup, further, away } = place;
@@ -126,15 +133,23 @@ async function localPool(context: Context, config: Config, place: Place): Promis
     ...block,
     ...setup?.blocks.find((recorded) => recorded.subnet === block.subnet),
   }));
+  const gone = away.filter((ip) => containsIp(subnet, ip));
+  // An older release recorded only the size. The pool is then the subnet's lowest addresses.
+  const listed = setup?.subnetRuns?.length
+    ? [...setup.subnetRuns.flatMap(addressesOfRun), ...gone].filter((ip) => ip !== gateway)
+    : undefined;
   const { platform = "local" } = config;
   const plan = async () => {
     const existing = await readPoolFile(config.poolFile);
     const { makeDefault, warnings } = await planNetworks(config, existing);
     const asked = { ...config, platform, makeDefault, subnet: formatPrefix(subnet), gateway };
     const facts = { ...readLocalFacts(), existing };
-    const poolSize =
-      size === 0 ? undefined : size + away.filter((ip) => containsIp(subnet, ip)).length;
-    const made = planAdoption({ ...asked, poolSize }, facts, rfc3339(context.now()));
+    const poolSize = size === 0 ? undefined : size + gone.length;
+    const made = planAdoption(
+      { ...asked, poolSize: listed === undefined ? poolSize : undefined },
+      { ...facts, listed },
+      rfc3339(context.now()),
+    );
     const text = formatPoolFile({ ...made.pool, blocks, away });
     const pool = parsePoolFile(text, `the recorded blocks of ${place.node}`);
     return { ...made, pool, warnings: [...made.warnings, ...warnings] };

@@ -19,6 +19,8 @@ const schema = z.object({
   records: z.array(z.unknown()),
   /** How many addresses of its first subnet it had; absent for all. */
   subnetSize: z.optional(z.number()),
+  /** Which those were: the first and last address of each run, as numbers. */
+  subnetRuns: z.optional(z.array(z.tuple([z.uint32(), z.uint32()]))),
   /** The blocks of pool.json. */
   blocks: z.array(z.looseObject({ subnet: z.string() })),
 });

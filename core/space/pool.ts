@@ -215,7 +215,7 @@ function memberOf(subnet: Prefix, ip: Ip): bigint {
 }
 
 /** Numbers in any order, repeated or not, as ascending runs of neighbours. */
-function runs(values: readonly bigint[]): [first: bigint, last: bigint][] {
+export function runs(values: readonly bigint[]): [first: bigint, last: bigint][] {
   const merged: [bigint, bigint][] = [];
   for (const value of values.toSorted((one, other) => (one < other ? -1 : one > other ? 1 : 0))) {
     const run = merged.at(-1);

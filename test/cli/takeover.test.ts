@@ -2,10 +2,15 @@
 
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { copySetup } from "#broker/cluster/setup-copy.ts";
+import type { Publication } from "#broker/cluster/publisher.ts";
 import { readNodes } from "#cluster/read-nodes.ts";
+import { loadConfig } from "#config/load.ts";
+import { ip } from "#core/address/address.ts";
 import { formatPrefix } from "#core/address/prefix.ts";
+import { Ledger } from "#core/ledger/ledger.ts";
 import { HOUR } from "#core/time.ts";
-import { readPoolFile } from "#state/pool-file.ts";
+import { blankPool, readPoolFile } from "#state/pool-file.ts";
 import { CONFIG } from "#test/kit/central-store.ts";
 import { smallCluster } from "#test/kit/small-cluster.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
@@ -55,4 +60,35 @@ test("without a cloud by a person's word; run again, it changes nothing", async 
   expect(nodes.map(({ node, blocks }) => [node, ...blocks.map(formatPrefix)])).toEqual([
     ["new", SUBNET],
   ]);
+});
+
+test("the replacement has the same addresses, where the pool is a part of the subnet", async () => {
+  await using folder = await temporaryFolder();
+  const address = `embedded:${join(folder.path, "store")}`;
+  const [before, state] = [join(folder.path, "old"), join(folder.path, "new")];
+  const ips = [100, 101, 102, 200, 254].map((last) => ip(`10.1.7.${last}`));
+  {
+    await using cluster = await smallCluster(address);
+    const { central } = cluster;
+    await cluster.put(central.keys.config, CONFIG);
+    const gateway = ip("10.1.7.1");
+    const member = await cluster.join("old", SUBNET, { size: ips.length, gateway });
+    const config = await loadConfig({ flags: { stateDir: before } });
+    const recorded = { ...blankPool, nodeName: "old", subnet: SUBNET, gateway, ips };
+    const published: Publication[] = [];
+    copySetup(
+      {
+        served: { config, recorded, onChange: () => undefined },
+        services: { ledger: new Ledger(), onCommit: () => undefined },
+      } as never,
+      { publish: (one: Publication) => published.push(one) } as never,
+    );
+    for (const { key, value } of await published[0]!.keys({ central, member } as never))
+      await cluster.put(key, value);
+    await member.session.close();
+  }
+  const flags = ["--store", address, "--node-name", "new", "--state-dir", state];
+  const done = await runHere(["takeover", "old", "--confirm-powered-off", "--yes", ...flags]);
+  expect(done, done.err).toMatchObject({ code: 0 });
+  expect((await readPoolFile(join(state, "pool.json")))?.ips).toEqual(ips);
 });
