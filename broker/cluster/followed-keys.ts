@@ -24,6 +24,8 @@ export interface KeyView<Value> {
   parse(entry: Entry, keys: Keys): Value | undefined;
   /** Receives all values by key, after each change and each registration. */
   take(values: ReadonlyMap<string, Value>, keys: Keys, config: ClusterConfig | undefined): void;
+  /** The store answers, but the keys cannot be read. There may be too many. */
+  refused?(error: Error): void;
 }
 
 /** Calls `refresh` when its interest may have changed. */
@@ -73,7 +75,9 @@ export function followKeys<Value>(
     // The first subscription asks for the first look.
     first: HOUR,
     // The control loop reports a failing store, and the keeper tries again.
-    trouble: () => undefined,
+    trouble(error) {
+      if (error.code === "store-refused") view.refused?.(error);
+    },
     look: () =>
       read().catch((thrown: unknown) => {
         isStale = true;

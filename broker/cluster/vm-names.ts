@@ -6,11 +6,11 @@ import { readAddress } from "#cluster/records.ts";
 import { valueIn } from "./own-keys.ts";
 import type { StoreLink } from "./store-link.ts";
 
-/** `take` is not called while the store is down, so the last names stay. */
+/** `take` is not called while the store is down, so the last names stay. It gets an error if the store has too many leases. */
 export function followVmNames(
   storeLink: Pick<StoreLink, "follow">,
   ownNode: string,
-  take: (vms: readonly RemoteVm[]) => void,
+  take: (vms: readonly RemoteVm[] | Error) => void,
 ): void {
   storeLink.follow<RemoteVm>({
     prefixes: (keys) => [keys.pool()],
@@ -22,6 +22,7 @@ export function followVmNames(
       if (!isVm || name === undefined || node === ownNode) return undefined;
       return { name, ip, since, vm: `${node} ${cocoon?.id ?? name}` };
     },
+    refused: take,
     take(values, _keys, config) {
       if (config !== undefined) take([...values.values()]);
     },

@@ -15,7 +15,7 @@ const SETTLE: Millis = 200;
 const MAX_BYTES = 32 * 1024 * 1024;
 /** Names that one report lists. */
 const SHOWN = 5;
-const [FILE, NAMES] = ["hosts-file", "vm-names"] as const;
+const [FILE, NAMES, CLUSTER] = ["hosts-file", "vm-names", "cluster-names"] as const;
 
 export interface HostsFileOptions {
   readonly folder: string;
@@ -23,7 +23,7 @@ export interface HostsFileOptions {
   readonly onCommit: (action: () => void) => void;
   readonly health: Pick<Health, "warn" | "clear">;
   /** Subscribes to the VMs of the other nodes. Without it, there is no file for the cluster. */
-  readonly followCluster?: ((take: (vms: readonly RemoteVm[]) => void) => void) | undefined;
+  readonly followCluster?: ((take: (vms: readonly RemoteVm[] | Error) => void) => void) | undefined;
 }
 
 export function createHostsFile(options: HostsFileOptions): Keeper {
@@ -55,6 +55,9 @@ export function createHostsFile(options: HostsFileOptions): Keeper {
     },
   });
   followCluster?.((vms) => {
+    if (vms instanceof Error)
+      return health.warn(CLUSTER, problemOf(CLUSTER, { path: clusterPath, why: vms.message }));
+    health.clear(CLUSTER);
     remote = vms;
     keeper.touch();
   });

@@ -30,6 +30,10 @@ export const DHCP_PROBLEMS = {
     run: RELOAD,
   },
   "hosts-file": { what: "{path} is out of date", advice: "check the disk" },
+  "cluster-names": {
+    what: "{path} is out of date",
+    advice: "turn cluster-names off, and let your DNS server ask each node's",
+  },
   "vm-names": {
     what: "the hosts file leaves out {names}",
     why: "several VMs have that host name, and at most one of them is listed",
