@@ -51,6 +51,11 @@ export function adoptedAddresses(wanted: Wanted, sources: AddressSources): Adopt
     return lowestOf(recorded, poolSize, "pool.json");
   const preset = platform === "local" ? undefined : Math.min(CLOUD_POOL_SIZE, usable);
   const lowest = addressesOf(subnet, gateway, poolSize ?? preset);
+  if (platform === "local" && recorded !== undefined && lowest.ips !== undefined) {
+    // The recorded addresses need not be the lowest, and a pool that grows loses none.
+    const all = [...new Set([...recorded, ...lowest.ips])];
+    return lowestOf(all.slice(0, lowest.size), undefined, "pool.json");
+  }
   return { ...lowest, warnings: secondaryNics ? [unconfirmed(lowest.size, platform)] : [] };
 }
 
