@@ -1,7 +1,12 @@
 // Chooses the remedy for a VM that sends from an address that is not its own: only a command that the broker will accept.
 
 import type { Ip, Mac } from "#core/address/address.ts";
-import { type NodeSite, sourceFault, spareAddressFault } from "#core/address/node-site.ts";
+import {
+  type NodeSite,
+  sourceFault,
+  spareAddressFault,
+  staticHostFault,
+} from "#core/address/node-site.ts";
 import { singlePrefix } from "#core/address/prefix.ts";
 import { vmNameOf } from "#core/ledger/vm.ts";
 import type { Report } from "#core/problems/row.ts";
@@ -41,8 +46,8 @@ export function sourceProblem(
       : refused(`leased to ${lessee}`);
   if (reservation !== undefined) return refused("reserved for another holder");
   if (ledger.lease(ip)?.state === "leased") return refused("leased to another holder");
-  if (isOfPool(pool, ip) && leases.of(mac).length === 0)
-    return problemOf("dropped frames/static", facts);
+  const isReservable = isOfPool(pool, ip) || staticHostFault(site, ip) === undefined;
+  if (isReservable && leases.of(mac).length === 0) return problemOf("dropped frames/static", facts);
   if (isOfPool(pool, ip) || spareAddressFault(site, ip) === undefined) return floating([]);
   const network = sourceFault(site, singlePrefix(ip));
   if (network !== undefined) return refused(`not leased to it, and lies in ${network}`);

@@ -2,6 +2,7 @@
 
 import { ipFamily } from "#core/address/address.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
+import { STATIC_POOL } from "#core/ledger/static-hosts.ts";
 import { isOfPool, placeOfFamily, poolSize } from "#core/space/pool.ts";
 import { type Pool, type RangeSet, rangeFor } from "#core/address/range.ts";
 
@@ -24,9 +25,12 @@ export function hasSpare(ledger: Ledger, pool: Pool): boolean {
 
 /** How many addresses of the pool would be free without their reservation. */
 export const idleReservations = (ledger: Ledger, pool: Pool): number =>
-  [...ledger.reservations.all()].filter(
-    ({ ip }) => isOfPool(pool, ip) && (ledger.lease(ip) ?? ledger.offer(ip)) === undefined,
-  ).length;
+  [...ledger.reservations.all()].filter(({ ip }) => {
+    const lease = ledger.lease(ip);
+    // The pool may have grown over a static host, whose lease does not count as the pool's.
+    const isUncounted = lease?.pool === STATIC_POOL || (lease ?? ledger.offer(ip)) === undefined;
+    return isUncounted && isOfPool(pool, ip);
+  }).length;
 
 function freeIn(ledger: Ledger, set: RangeSet): bigint {
   const taken = set.map(({ family, first, last }) => ledger.space.countTaken(family, first, last));

@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest";
 import { createReservationHandlers } from "#broker/api/reservation-handlers.ts";
+import { sourceProblem } from "#broker/guards/source-problems.ts";
 import { addressView, poolView } from "#broker/api/views.ts";
 import { assigned } from "#broker/cni/result.ts";
 import { decodeRecord, encodeRecord } from "#broker/stores/record-codec.ts";
@@ -127,6 +128,27 @@ test("the ledger and a replacement keep a static host", async () => {
   expect(decodeRecord(recordKey(record), Buffer.from(encodeRecord(record)))).toEqual({ record });
   const setup = { records: [reservation] } as never;
   expect(inheritedRecords({ known: [], setup }, 0, 0)).toContainEqual(record);
+});
+
+test("its address is not counted as free when the pool grows over it", async () => {
+  const node = await staticNode();
+  await node.reserve({ ip: HOST, mac: mac(1) });
+  await node.boot(1);
+  const grown = nodePool({ subnet, gateway: address(1), ips: [5, 100, 101].map(address) });
+  expect(poolView(node.ledger, grown)).toMatchObject({ size: 3, free: 2, reserved: 1 });
+});
+
+test("a VM without a lease that sends from outside the pool is told to reserve", async () => {
+  const { ledger } = await staticNode();
+  const bridge = { leases: { of: () => [] }, options: { ledger, pool } } as never;
+  const site = { subnets: [subnet], areSubnetsRouted: true, taken: [], networks: [] };
+  const report = sourceProblem(bridge, site, {
+    port: "tap0",
+    mac: mac(1),
+    ip: HOST,
+    lessee: undefined,
+  });
+  expect(JSON.stringify(report)).toContain(`cocoon-net reserve ${HOST} --mac ${mac(1)}`);
 });
 
 const hosts = [
