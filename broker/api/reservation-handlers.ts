@@ -162,6 +162,9 @@ function stateOf(
     return own === lease || userOf(lease.owner) === lastUser
       ? ["leased", describeUser(lease)]
       : ["unavailable", `leased to ${describeUser(lease)}`];
+  const [mac] = holder.kind === "mac" ? [holder.name] : macsOfVm(ledger, holder.name);
+  const rival = mac && ledger.holders.rivalOf(ip, mac);
+  if (rival) return ["unavailable", `the address is in use on port ${rival.ports.join(", ")}`];
   if (own !== undefined) {
     const until = own.attachment === undefined ? "it restarts its network" : "it is recreated";
     return ["waiting", `the VM keeps ${own.ip} until ${until}`];

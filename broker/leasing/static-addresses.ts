@@ -15,6 +15,7 @@ import {
 } from "#core/decide/static-address.ts";
 import { decideGuestRelease } from "#core/decide/vm.ts";
 import { asError } from "#core/errors.ts";
+import type { BridgeHolder } from "#core/ledger/holders.ts";
 import { isStatic } from "#core/ledger/static-lease.ts";
 import { SECOND } from "#core/time.ts";
 import type { Bridge } from "#broker/bridge/bridge.ts";
@@ -51,6 +52,10 @@ export function createStaticAddresses(options: StaticAddressesOptions): Keeper {
   const { ledger } = leasing;
   /** By `MAC IP`. A port reports at most 32 frames at once. */
   const pending = new Map<string, Promise<boolean>>();
+  /** The ports that answered for a reserved address without a lease, by `PORT IP`. */
+  const keptBack = new Map<string, { readonly ip: Ip; readonly holder: BridgeHolder }>();
+  /** Those that have not answered in this look. */
+  let silent = new Map(keptBack);
 
   const mayUse = (port: number, mac: Mac): boolean =>
     guards.ports.claim(port, mac).kind !== "refused" || !bridge.options.macCheck;
@@ -152,6 +157,19 @@ export function createStaticAddresses(options: StaticAddressesOptions): Keeper {
         : decideFloat(state, pool, { ip, members, outsidePool: () => undefined }, moment);
     });
 
+  /** Nothing stops an unchecked VM from using an address that is reserved for another. Its owner must not get it meanwhile. */
+  function keepBack({ port, mac, ip }: ArpAnswer): void {
+    const name = bridge.links.get(port)?.name;
+    if (name === undefined || (bridge.options.macCheck && guards.ports.vmPorts.has(port))) return;
+    const key = `${port} ${ip}`;
+    silent.delete(key);
+    if (ledger.holders.of(ip).some(({ ports }) => ports.includes(name))) return;
+    // Linux answers on each of its interfaces.
+    const holder = { ports: [name], macs: ledger.vms.ofMac(mac)?.macs ?? [mac], isChecked: false };
+    keptBack.set(key, { ip, holder });
+    ledger.holders.add(ip, holder);
+  }
+
   guards.onUnleased(leaseOnce);
   return createKeeper({
     name: "static addresses",
@@ -175,15 +193,21 @@ export function createStaticAddresses(options: StaticAddressesOptions): Keeper {
       const link = bridge.links.bridge;
       const isUnseen = unused.length > 0 && (!guards.reportsSources() || hasIdleVeth());
       const asked = [...new Set([...(isUnseen ? unused : []), ...unreported(), ...unplaced()])];
+      silent = new Map(keptBack);
       if (asked.length > 0 && link !== undefined) {
         const questions = asked.map((ip) => ({ wanted: ip, sender: gatewayOf(ip) }));
         const answered = (answer: ArpAnswer): void => {
           const { port, mac, ip } = answer;
           if (!asked.includes(ip) || !bridge.links.isOnBridge(bridge.links.get(port))) return;
+          if (unused.includes(ip)) keepBack(answer);
           if (bridge.leases.holds(mac, ip)) place(port, mac);
           else void leaseOnce(answer);
         };
         await kernel.scan(link, questions, answered, signal);
+      }
+      for (const [key, { ip, holder }] of silent) {
+        keptBack.delete(key);
+        ledger.holders.remove(ip, holder);
       }
       for (const answer of answers) void leaseOnce(answer);
       await Promise.all(pending.values());

@@ -3,10 +3,12 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import type { Mac } from "#core/address/address.ts";
+import { type Mac, ip } from "#core/address/address.ts";
 import { poolFile, startNode } from "#test/kit/serving-node.ts";
+import { openTap } from "#test/kit/tap.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
-import { inSet, passes, run } from "./vm-frames.ts";
+import { arpRequest } from "./ethernet.ts";
+import { inSet, passes, received, run } from "./vm-frames.ts";
 
 const mac = (number: number) => `52:54:00:49:05:0${number}` as Mac;
 const at = (last: number) => `10.94.0.${last}`;
@@ -40,4 +42,28 @@ test("imported hosts outside the pool work by DHCP and without, and never share 
   expect(await node.routeOf(at(6))).toContain("cni0");
   expect((await node.status()).pools).toMatchObject([{ size: 3, leased: 1 }]);
   expect((await node.tryCocoonNet("fsck")).code).toBe(0);
+});
+
+test("without the MAC check, a reserved address waits while another VM answers for it", async () => {
+  await using node = await startNode({
+    pool: { ...poolFile(), ips: [100, 101, 102].map(at) },
+    daemon: ["--guest-mac-check=false"],
+  });
+  using vm = new DisposableStack();
+  const silent = vm.use(openTap(node, "silent"));
+  const reply = arpRequest({ from: mac(1), ip: ip(at(5)), target: ip(at(1)) });
+  reply.writeUInt16BE(2, 20);
+  const isQuestion = (frame: Buffer) => frame.subarray(38, 42).join(".") === at(5);
+  vm.adopt(
+    setInterval(() => received(silent).some(isQuestion) && silent.send(reply), 10),
+    clearInterval,
+  );
+  await node.cocoonNet("reserve", at(5), "--mac", mac(2));
+  const isListed = async () =>
+    (await node.cocoonNet("reserve", "--list")).includes("in use on port silent");
+  await waitFor(isListed, { what: "the other VM" });
+  expect(await node.vms.boot(mac(2))).toBe(at(100));
+  vm.dispose();
+  await waitFor(async () => !(await isListed()), { what: "the other VM's end" });
+  expect(await node.vms.boot(mac(2))).toBe(at(5));
 });
