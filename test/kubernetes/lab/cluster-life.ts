@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { packageVersion } from "#packaging/package.ts";
 import { ADDRESSES, type Lab, type NodeName, openLab } from "./lab.ts";
+import { joinBehindRouter } from "./routed-node.ts";
 import {
   addressesOf,
   ask,
@@ -98,6 +99,9 @@ export function testClusterLife(runtime?: () => Promise<string>): void {
     await eventually(() => wrongPaths(lab, vms)).toEqual([]);
     expect(await lab.control.sh(commandsOf("Check a node"))).not.toMatch(/^problem|systemctl/m);
   });
+
+  test("a third node behind a router names the routes that it needs, and works with them", () =>
+    joinBehindRouter(lab));
 
   test("the pod reads VM names from Cocoon's socket, and its hints name kubectl", async () => {
     await lab.node("one").service("cocoon", `$LAB_NODE --input-type=module -e '${COCOON_DAEMON}'`);

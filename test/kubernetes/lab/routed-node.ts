@@ -47,5 +47,5 @@ export async function joinBehindRouter(lab: Lab): Promise<void> {
   await lab.powerOff("three");
   await lab.kubectl("delete node three");
   await lab.kubectl("-n kube-system delete pods --field-selector spec.nodeName=three --force");
-  for (const route of routes) await lab.control.sh(`ip route delete ${route}`);
+  for (const route of routes) await lab.control.sh(`ip route flush ${route}`);
 }
