@@ -25,7 +25,7 @@ export function nodeReports(
   health: Health,
   telemetry: Telemetry,
   containerAt: (port: number) => Promise<ContainerLease | undefined>,
-  ledger?: Pick<Ledger, "leases">,
+  ledger?: Pick<Ledger, "leases" | "holders">,
 ): Reports {
   const items = new Map<string, NodeItem>();
   const keep = (item: NodeItem) => {
@@ -71,15 +71,21 @@ export function nodeReports(
     },
     async otherMtu(ports, mtu) {
       const containers = await Promise.all(ports.map(({ index }) => containerAt(index)));
-      const named = ports.flatMap((port, place) => {
-        const lease = containers[place];
-        return lease === undefined ? [] : `${holderOf(lease)} (${port.mtu})`;
-      });
-      if (named.length === 0) return health.clear("mtu");
-      const more = named.length > SHOWN ? ` and ${named.length - SHOWN} more` : "";
-      const text = `the uplinks have MTU ${mtu} and these containers another: ${named.slice(0, SHOWN).join(", ")}${more}`;
-      health.warn("mtu", `${text}; recreate them`);
-      telemetry.log.warn(text);
+      // Pods of an earlier network may be recorded after this call.
+      const cause = (): string | undefined => {
+        const found =
+          ports.length === 0 || ledger === undefined ? undefined : foundPodsByPort(ledger);
+        const named = ports.flatMap((port, place) => {
+          const lease = containers[place];
+          const name = lease === undefined ? found?.get(port.name) : holderOf(lease);
+          return name === undefined ? [] : `${name} (${port.mtu})`;
+        });
+        if (named.length === 0) return undefined;
+        return `the uplinks have MTU ${mtu} and these containers another: ${listFirst(named, SHOWN)}; recreate them`;
+      };
+      health.warn("mtu", cause);
+      const text = cause();
+      if (text !== undefined) telemetry.log.warn(text);
     },
     lostRules(owners) {
       const reports = () => lostRuleReports(owners, () => ledger?.leases() ?? []);
@@ -100,6 +106,16 @@ export function nodeReports(
     },
     recovered: () => health.clear("node"),
   };
+}
+
+/** Pods of an earlier network have no name in the ledger. */
+function foundPodsByPort(ledger: Pick<Ledger, "leases" | "holders">): ReadonlyMap<string, string> {
+  const names = new Map<string, string>();
+  for (const { ip, owner } of ledger.leases())
+    if (owner?.kind === "found" && owner.evidence === "namespace")
+      for (const port of ledger.holders.of(ip).flatMap(({ ports }) => ports))
+        names.set(port, `the pod at ${ip}`);
+  return names;
 }
 
 const holderOf = ({ owner, attachment: { podNamespace, podName } }: ContainerLease): string =>
