@@ -14,7 +14,11 @@ export const isVirtual = (
   deprecated === true ||
   (isSingle(network) &&
     all.some(
-      (other) => other.nic === nic && !isSingle(other.network) && containsIp(other.network, ip),
+      (other) =>
+        other.nic === nic &&
+        other.ip !== ip &&
+        !isSingle(other.network) &&
+        containsIp(other.network, ip),
     ));
 
 /**

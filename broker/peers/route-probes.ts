@@ -56,7 +56,8 @@ export interface RouteProbes {
   findings(): readonly Probed[];
 }
 
-const keyOf = ({ block, address }: IndirectBlock): string => `${formatPrefix(block)} ${address}`;
+const keyOf = ({ block, address, isDiverted }: IndirectBlock): string =>
+  `${formatPrefix(block)} ${address} ${isDiverted}`;
 
 export function createRouteProbes(send: SendEchoes): RouteProbes {
   let targets = new Map<string, IndirectBlock>();

@@ -30,6 +30,7 @@ test.each([
     [OWN, undefined, OWN],
   ],
   ["one that the kernel lists first later", [`${OWN}/24`, `${VIP}/24 ${OWN}/24`], [OWN, OWN]],
+  ["none, when the prefix length changes", [`${OWN}/24 ${OWN}/32`, `${OWN}/32`], [OWN, OWN]],
   ["none, when the node is renumbered", [`${OWN}/24`, "192.0.2.12/24"], [OWN, "192.0.2.12"]],
 ])("the virtual address is %s", (_name, states, expected) => {
   expect(nextHops(...states)).toEqual(expected);
