@@ -24,7 +24,7 @@ import { type KnownMove, readMoves } from "#cluster/moves/read-moves.ts";
 import { MAX_RESERVED, readReserved } from "#cluster/moves/reserved-names.ts";
 import { readAll } from "#cluster/read-all.ts";
 import { type Stray, sendHome, straysOf } from "#cluster/moves/send-home.ts";
-import { setupChanges } from "#cluster/takeover/stored-setup.ts";
+import { readSetup, setupChanges } from "#cluster/takeover/stored-setup.ts";
 import { settle } from "./settle.ts";
 import {
   type Condition,
@@ -163,6 +163,7 @@ export async function forgetNode(
       hint: "check with cocoon-net nodes whether it came back; if not, run this command again",
     });
   };
+  const setup = isCurrent && strays.length > 0 ? await readSetup(central, node) : undefined;
   const silent = [
     { key: keys.sessions(node), is: "absent" },
     { key: keys.nodes(node), is: record?.revision ?? "absent" },
@@ -181,7 +182,7 @@ export async function forgetNode(
     ],
   );
   for (const stray of strays)
-    await make(...(await sendHome(central, stray, leaving.machine?.machine)));
+    await make(...(await sendHome(central, stray, leaving.machine?.machine, setup)));
   const most = MAX_OPERATIONS - MAX_GUARDS;
   for (let first = 0; first < deleted.length; first += most) {
     const some = deleted.slice(first, first + most);

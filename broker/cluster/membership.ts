@@ -66,7 +66,7 @@ export function createMembership(options: MembershipOptions): Membership {
     reported = error?.message ?? "";
     options.trouble(error);
   };
-  const features: Feature[] = ["checked-moves"];
+  const features: Feature[] = ["checked-moves", "vm-records"];
   if (options.peers !== undefined) features.push("routed-moves");
   const reconciler = new MemberReconciler({ ...options, features, trouble }, () =>
     loops?.reconcileSoon(),

@@ -2,7 +2,7 @@
 
 import type { Ip, Mac } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
-import type { Decision, Verb } from "#core/decide/effects.ts";
+import { carriedWith, decideLeave, decideSupersede } from "#core/decide/carried-vm.ts";
 import {
   decideDropReservations,
   decideHandOver,
@@ -11,10 +11,9 @@ import {
   holderOf,
 } from "#core/decide/hand-over.ts";
 import { isClaimed, reasonToKeep } from "#core/decide/keep-address.ts";
-import type { Ledger } from "#core/ledger/ledger.ts";
 import { putLease } from "#core/ledger/record.ts";
 import { isOfPool } from "#core/space/pool.ts";
-import type { DecisionTime, Millis } from "#core/time.ts";
+import type { Millis } from "#core/time.ts";
 import { formatPrefix } from "#core/address/prefix.ts";
 import { giveUpAddress, hostAddress } from "#core/holdings/changes.ts";
 import { blockAround, hasAddress } from "#core/holdings/holdings.ts";
@@ -23,34 +22,32 @@ import { holdingsOf, subnetOf } from "#state/pool-holdings.ts";
 import type { AddressOwner } from "#broker/addresses/owner.ts";
 import type { LeaseMirror } from "#broker/cluster/lease-mirror.ts";
 import type { MovePorts } from "./move-ports.ts";
+import { type TakeVmOptions, takeVm } from "./take-vm.ts";
 
 const KEPT = {
   pod: "a pod has it, and pods do not move: delete the pod first",
   unblocked: "it cannot block the address while guest-mac-check is off: use cocoon-net move",
 } as const;
 
-/** The ledger with its one writer. */
-export interface MovesLedger {
-  readonly ledger: Ledger;
-  submit<Outcome>(
-    verb: Verb,
-    decide: (ledger: Ledger, moment: DecisionTime) => Decision<Outcome>,
-  ): Promise<Outcome>;
-}
-
-export interface AddressStepOptions {
-  readonly leasing: MovesLedger;
+export interface AddressStepOptions extends TakeVmOptions {
   /** As it is served now: it follows pool.json. */
   readonly pool: Pool;
   readonly owner: Pick<AddressOwner, "write" | "settle">;
   readonly mirror: Pick<LeaseMirror, "note">;
-  readonly ports: Pick<MovePorts, "isPresent" | "macOnPort" | "left" | "arrived">;
+  readonly ports: Pick<MovePorts, "isPresent" | "macOnPort" | "hasSent" | "left" | "arrived">;
   readonly hasJustLeft: (mac: Mac) => boolean;
   /** How far the wall clock is ahead of the ledger's. */
   readonly ahead: () => Millis;
+  /** The address has come without these parts of its VM. */
+  readonly incomplete: (ip: Ip, parts: readonly string[]) => void;
 }
 
-type Unreachable = (node: string) => Promise<string | undefined> | undefined;
+/** The node to which an address is to go. */
+interface Target {
+  /** Why this node cannot route an address there. */
+  unreachable(): Promise<string | undefined> | undefined;
+  takesRecords(): Promise<boolean>;
+}
 
 export function addressSteps(options: AddressStepOptions) {
   const { leasing, pool, owner, ports, ahead } = options;
@@ -79,13 +76,11 @@ export function addressSteps(options: AddressStepOptions) {
   }
 
   /** What the move's record gets. Undefined: the pool as it is served has the address still. */
-  async function release(
-    ip: Ip,
-    move: Move,
-    unreachable: Unreachable,
-  ): Promise<Partial<Move> | undefined> {
+  async function release(ip: Ip, move: Move, target: Target): Promise<Partial<Move> | undefined> {
     const { follows, wakes } = move;
-    const noRoute = await unreachable(move.to.node);
+    const noRoute = await target.unreachable();
+    const carried = carriedWith(ledger, ip, ledger.lease(ip)?.mac);
+    const vm = carried && (await target.takesRecords()) ? carried : undefined;
     const lease = ledger.lease(ip);
     const onPort = lease?.state === "leased" ? await ports.macOnPort(lease) : undefined;
     let home = move.home;
@@ -98,6 +93,7 @@ export function addressSteps(options: AddressStepOptions) {
         // The address may have been leased since the port was looked for.
         hasPort: onPort !== undefined || ledger.lease(ip)?.sequence !== lease?.sequence,
         hasJustLeft: follows !== undefined && options.hasJustLeft(follows),
+        isCarried: vm?.reservation !== undefined,
       };
       // An address that has left the pool must finish its move, or no node would have it.
       if (hasAddress(holdings, ip)) refused = reasonToKeep(ledger, ip, move, facts) ?? noRoute;
@@ -114,9 +110,30 @@ export function addressSteps(options: AddressStepOptions) {
     ports.left(ip);
     const reservation = ledger.reservations.at(ip);
     const reservedFor = reservation?.cluster && reservation.holder.name;
-    // A VM that wakes has a new MAC or ID, and gets its address by the reservation.
-    return { home, reservedFor, lease: wakes === undefined ? leaseOf(ip, move) : undefined };
+    if (wakes === undefined) return { home, reservedFor, vm, lease: leaseOf(ip, move) };
+    // A VM that wakes may have a new MAC or ID, and then gets its address by the reservation.
+    return {
+      home,
+      reservedFor,
+      vm: vm && { ...vm, lastLease: leaseOf(ip, move) },
+      lease: undefined,
+    };
   }
+
+  /** The store has the VM by now. After a crash before this step, the node keeps a copy. */
+  async function forgetVm(ip: Ip, { vm }: Partial<Move>): Promise<void> {
+    if (vm !== undefined) await leasing.submit("RESERVE", (state) => decideLeave(state, ip, vm));
+  }
+
+  /** The last lease of a VM that wakes with the same MAC, and has taken no other address here. */
+  function wokenLease(ip: Ip, { wakes, vm }: Move): Move["lease"] {
+    const mac = wakes === undefined ? undefined : ledger.vms.get(wakes)?.macs[0];
+    if (mac === undefined || vm?.lastLease?.mac !== mac) return undefined;
+    return hasOtherLease(mac, ip) && !ports.hasSent(mac, ip) ? undefined : vm.lastLease;
+  }
+
+  const hasOtherLease = (mac: Mac, ip: Ip): boolean =>
+    ledger.heldByGuest(mac).some((held) => held.ip !== ip);
 
   function leaseOf(ip: Ip, move: Move): Move["lease"] {
     const holder = holderOf(ledger.lease(ip));
@@ -132,19 +149,27 @@ export function addressSteps(options: AddressStepOptions) {
   }
 
   /** False: the pool as it is served has the address not yet. */
-  async function accept(ip: Ip, { lease, home, reservedFor }: Move): Promise<boolean> {
+  async function accept(ip: Ip, move: Move): Promise<boolean> {
+    const { home, reservedFor, wakes, lease = wokenLease(ip, move) } = move;
+    const { mac } = lease ?? {};
     const isNew = ledger.lease(ip)?.state !== "leased";
     const until = lease === undefined ? 0 : Date.parse(lease.until) - ahead();
     await leasing.submit("FORGET", (state, moment) =>
       decideTakeOver(state, pool, { ...lease, ip, until }, moment),
     );
+    const isLeased = mac !== undefined && ledger.heldByGuest(mac).some((held) => held.ip === ip);
+    if (isLeased && hasOtherLease(mac, ip) && ports.hasSent(mac, ip))
+      await leasing.submit("REQUEST", (state, moment) => decideSupersede(state, mac, ip, moment));
     // The lease has its route and its guards, so the VM need not wait for the rest of the node's set-up.
-    if (lease?.mac !== undefined && ledger.lease(ip)?.state === "leased" && isNew)
-      ports.arrived(lease.mac, ip, home.gateway);
+    if (isLeased && isNew) ports.arrived(mac, ip, home.gateway);
     if (reservedFor !== undefined)
       await leasing.submit("RESERVE", (state) => decideTakeReservation(state, ip, reservedFor));
+    const missing = await takeVm(options, ip, move);
     await host(ip, home);
     if (!isOfPool(pool, ip)) return false;
+    if (missing.length > 0) options.incomplete(ip, missing);
+    const woken = wakes === undefined || isLeased ? undefined : ledger.vms.get(wakes)?.macs[0];
+    if (woken !== undefined) ports.arrived(woken, ip, home.gateway);
     const held = ledger.lease(ip);
     // While it was not in the pool, nothing of it was noted.
     if (held !== undefined) options.mirror.note([putLease(held)]);
@@ -161,5 +186,5 @@ export function addressSteps(options: AddressStepOptions) {
       await leasing.submit("RESERVE", (state) => decideDropReservations(state, gone));
   }
 
-  return { inPoolFile, drop, release, accept, dropReservations };
+  return { inPoolFile, drop, release, forgetVm, accept, dropReservations };
 }

@@ -23,8 +23,8 @@ export interface FollowOptions {
   readonly fetch: FetchAddress;
   /** Whether the node serves the address. */
   readonly isOwn: (ip: Ip) => boolean;
-  /** Whether the MAC has an address, an offer or a reservation here. */
-  readonly hasAddress: (mac: Mac) => boolean;
+  /** Whether the MAC has an address, an offer or a reservation here, which it uses in the place of `ip`. */
+  readonly hasAddress: (mac: Mac, ip: Ip) => boolean;
   /** Whether the MAC is the first on a VM's port. */
   readonly isNewcomer: (mac: Mac) => boolean | Promise<boolean>;
   /** The address that the cluster reserves for a name that has no reservation here. */
@@ -41,6 +41,8 @@ export interface Follower extends Keeper {
   take(departures: Iterable<Departures>): void;
   /** The MAC may have appeared on a port. */
   note(mac: Mac): void;
+  /** The first MAC in that VM's record is on a port. The VM may never ask by DHCP. */
+  wake(mac: Mac, name: string): void;
   /** Undefined where the VM has no address elsewhere. Rejects where it insists on one that stays there. */
   bring(vm: Arrival): Promise<void> | undefined;
   /** Whether the MAC's address is being fetched. */
@@ -96,8 +98,8 @@ export function createFollower(options: FollowOptions): Follower {
     return left === undefined || attached !== undefined ? undefined : [left, { follows: mac }];
   }
 
-  async function fetchFor(ip: Ip, claim: Claim): ReturnType<FetchAddress> {
-    const mayAsk = claim.follows === undefined || (await options.isNewcomer(claim.follows));
+  async function fetchFor(ip: Ip, claim: Claim, sender = claim.follows): ReturnType<FetchAddress> {
+    const mayAsk = sender === undefined || (await options.isNewcomer(sender));
     return mayAsk ? start(ip, claim) : undefined;
   }
 
@@ -106,7 +108,7 @@ export function createFollower(options: FollowOptions): Follower {
     async look() {
       const isDue = (ip: Ip): boolean => fresh.has(ip) || !failedWithin(ip, RETRY);
       for (const [mac, ip] of departed)
-        if (!fetching.has(ip) && !isOwn(ip) && !options.hasAddress(mac) && isDue(ip))
+        if (!fetching.has(ip) && !isOwn(ip) && !options.hasAddress(mac, ip) && isDue(ip))
           void fetchFor(ip, { follows: mac });
       return departed.size === 0 ? undefined : RETRY;
     },
@@ -123,6 +125,11 @@ export function createFollower(options: FollowOptions): Follower {
       keeper.touch();
     },
     note: (mac) => void (departed.has(mac) && keeper.touch()),
+    wake(mac, name) {
+      const ip = options.reservedFor(name);
+      if (ip === undefined || fetching.has(ip) || failedWithin(ip, RETRY)) return;
+      if (!options.hasAddress(mac, ip)) void fetchFor(ip, { wakes: name }, mac);
+    },
     awaits: (mac) => waiting.has(mac),
     bring(vm) {
       const { mac, attached } = vm;

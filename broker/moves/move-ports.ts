@@ -9,6 +9,8 @@ export interface MovePorts {
   macOnPort(lease: Lease): Promise<Mac | undefined>;
   /** Whether the MAC is the first on a VM's port. */
   isNewcomer(mac: Mac): boolean | Promise<boolean>;
+  /** Whether the MAC has sent from the address on its present port, without a lease of it. */
+  hasSent(mac: Mac, ip: Ip): boolean;
   /** The name of the running port on which the MAC is. */
   portName(mac: Mac): string | undefined;
   /** The MACs that had a running port when the last broker ended, if that was a moment ago. */

@@ -3,7 +3,7 @@
 
 import { randomUUID } from "node:crypto";
 import type { Ip, Mac } from "#core/address/address.ts";
-import { isSame } from "#core/cluster/move.ts";
+import { type Feature, isSame } from "#core/cluster/move.ts";
 import { isClaimed } from "#core/decide/keep-address.ts";
 import { toBrokerError } from "#core/errors.ts";
 import type { BusinessEvent } from "#core/events.ts";
@@ -15,7 +15,7 @@ import { hasAddress, isHome } from "#core/holdings/holdings.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { type Move, leavingChanges } from "#cluster/moves/move-record.ts";
 import { type KnownMove, readMoves } from "#cluster/moves/read-moves.ts";
-import { readBlock } from "#cluster/records.ts";
+import { readBlock, readSession } from "#cluster/records.ts";
 import type { Member } from "#cluster/registration.ts";
 import { type Condition, type KeyChange, MAX_PAGE } from "#cluster/store.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
@@ -67,7 +67,7 @@ export interface Moves {
 
 export function createMoves(options: MovesOptions): Moves {
   const { node, leasing, owner, ports } = options;
-  const { inPoolFile, drop, release, accept, dropReservations } = addressSteps(options);
+  const { inPoolFile, drop, release, forgetVm, accept, dropReservations } = addressSteps(options);
   const readPool = () => owner.write((holdings) => holdings);
   let awaited: ReadonlyMap<Mac, Ip> = new Map();
   /** The membership in which pool.json and the store were compared. */
@@ -168,11 +168,16 @@ export function createMoves(options: MovesOptions): Moves {
         const done =
           isSame(move.to, own) && (await isHosted(options.link, ip, move.home))
             ? { refused: HOSTED }
-            : await release(ip, move, (to) => options.unreachable?.(central, to));
+            : await release(ip, move, {
+                unreachable: () => options.unreachable?.(central, move.to.node),
+                takesRecords: async () => !isSame(move.to, own) && takesRecords(central, move),
+              });
         if (done === undefined) due ??= SOON;
         else if (done.refused !== undefined) await record({ ...move, ...done });
-        else if ((await make(leavingChanges(central, ip, { ...move, ...done }))).made)
+        else if ((await make(leavingChanges(central, ip, { ...move, ...done }))).made) {
+          await forgetVm(ip, done);
           options.tell({ event: "address.left", ip, to: move.to.node });
+        }
       } else if (move.step === "accepting" && isSame(move.to, own)) {
         // Until this stands it may be sent elsewhere, and nothing here may know of it.
         await record({ ...move, step: "arriving" });
@@ -211,6 +216,12 @@ function needsHolder(move: Move): boolean {
   if (move.held === true) return false;
   if (isClaimed(move)) return true;
   return move.places.length === 0 && (!isSame(move.from, move.to) || move.lease !== undefined);
+}
+
+/** An earlier release would lose the VM's record, so this node keeps it. */
+async function takesRecords({ store, keys }: CentralStore, { to }: Move): Promise<boolean> {
+  const [session] = await store.get([keys.sessions(to.node)]);
+  return valueIn(session, readSession)?.features?.includes("vm-records" satisfies Feature) === true;
 }
 
 /** In the node's own block it needs no block of its own. */

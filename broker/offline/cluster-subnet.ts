@@ -7,6 +7,7 @@ import { isSame } from "#core/cluster/move.ts";
 import { freeBlocks } from "#cluster/growth/further-blocks.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import { sendHome, straysOf } from "#cluster/moves/send-home.ts";
+import { readSetup } from "#cluster/takeover/stored-setup.ts";
 import { settle } from "#cluster/settle.ts";
 import { foreseeSubnet, identify, returnSubnet, takeSubnet } from "#cluster/join.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
@@ -68,7 +69,8 @@ export async function freeFurther(
   const member = { node, epoch: identity.epoch, subnet, fence };
   const all = () => readBlocks(central.store, central.keys);
   for (const stray of straysOf(member, await all())) {
-    const [conditions, changes] = await sendHome(central, stray, machineOf(pool).machine);
+    const setup = await readSetup(central, node);
+    const [conditions, changes] = await sendHome(central, stray, machineOf(pool).machine, setup);
     // One that somebody else has moved meanwhile is not ours to send.
     await settle(central.store, [fence, ...conditions], changes);
   }

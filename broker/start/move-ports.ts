@@ -19,6 +19,11 @@ const BROADCAST = macFromBytes(new Uint8Array(6).fill(0xff));
 const LIMIT = 4_096;
 const REPEAT: Millis = 1_500;
 
+interface Sighting {
+  readonly port: number;
+  readonly epoch: number | undefined;
+}
+
 /** Nothing acknowledges an announcement, and a VM that has just resumed may miss one. */
 function twice(send: () => void): void {
   send();
@@ -31,10 +36,9 @@ export function movePorts(
 ): MovePorts {
   const { table, links } = bridge;
   /** Where a MAC has sent without a lease. The epoch ends with the port's carrier. */
-  const senders = new BoundedMap<
-    Mac,
-    { readonly port: number; readonly epoch: number | undefined }
-  >(LIMIT);
+  const senders = new BoundedMap<Mac, Sighting>(LIMIT);
+  /** The same by `MAC IP`, for frames with a source address. */
+  const sources = new BoundedMap<string, Sighting>(LIMIT);
   /** VMs that have not used their moved address yet. */
   const arrivals = new BoundedMap<Mac, { readonly ip: Ip; readonly gateway: Ip }>(LIMIT);
 
@@ -67,13 +71,19 @@ export function movePorts(
     });
   }
 
-  guards.ports.watch((mac, port) => {
-    if (port !== undefined) senders.set(mac, { port, epoch: table.facts(port)?.epoch });
+  guards.ports.watch((mac, port, source) => {
+    const sighting = port === undefined ? undefined : { port, epoch: table.facts(port)?.epoch };
+    if (sighting !== undefined) senders.set(mac, sighting);
+    if (sighting !== undefined && source !== undefined) sources.set(`${mac} ${source}`, sighting);
     introduce(mac);
   });
 
   return {
     isPresent: (mac) => bridge.isPresent(mac),
+    hasSent(mac, ip) {
+      const { port, epoch } = sources.get(`${mac} ${ip}`) ?? {};
+      return port !== undefined && port === portOf(mac) && table.facts(port)?.epoch === epoch;
+    },
     portName: (mac) => links.get(portOf(mac) ?? 0)?.name,
     ranJustBefore: () => guards.ranJustBefore(),
     watch: (listener) => guards.ports.watch((mac, _port, source) => listener(mac, source)),

@@ -1,9 +1,11 @@
 // Joins the node's part in moves to its ledger, its pool and its cloud.
 
 import type { Ip, Mac } from "#core/address/address.ts";
+import type { NodeSite } from "#core/address/node-site.ts";
 import { containsIp } from "#core/address/prefix.ts";
 import type { Pool } from "#core/address/range.ts";
-import { isKnownMac } from "#core/decide/guest-address.ts";
+import { applicantOf, isKnownMac } from "#core/decide/guest-address.ts";
+import { reservationFor } from "#core/decide/reserve.ts";
 import { inWords } from "#core/errors.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import type { Change } from "#core/ledger/record.ts";
@@ -58,6 +60,7 @@ export interface MovingNode {
     onCommit(action: (changes: readonly Change[]) => void): void;
   };
   readonly ports: MovePorts;
+  readonly site: () => Promise<NodeSite>;
   /** Absent where the store is not the source of the routes between nodes. */
   readonly peers?: PeerFeedOptions | undefined;
   /** Absent in a cloud. */
@@ -130,7 +133,14 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
     isOwn,
     now,
     comingFor,
-    hasAddress: (mac) => isKnownMac(ledger, pool, mac) || ledger.offers.of(mac) !== undefined,
+    hasAddress(mac, ip) {
+      // An earlier release kept the reservation of an address that left.
+      const isAwaited = reservationFor(ledger, applicantOf({ mac }))?.ip === ip;
+      const isKnown = isAwaited
+        ? ledger.heldByGuest(mac).length > 0
+        : isKnownMac(ledger, pool, mac);
+      return ledger.offers.of(mac) !== undefined || (isKnown && !ports.hasSent(mac, ip));
+    },
     isNewcomer: (mac) => ports.isNewcomer(mac),
     reservedFor: (name) => names.addressOf(name),
     failed(vm, ip, { message: why }) {
@@ -144,6 +154,8 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
     ports.watch((mac, source) => {
       departures.note(mac);
       if (source !== undefined) stranded.note(mac, source);
+      const record = ledger.vms.ofMac(mac);
+      if (record?.macs[0] === mac) follower.wake(mac, record.name);
     });
   }
   if (config.follow) ports.watch((mac) => follower.note(mac));
@@ -199,6 +211,9 @@ function ownMoves(
     owner: host.owner,
     ports: host.ports,
     link: host.link,
+    site: host.site,
+    incomplete: (ip, parts) =>
+      host.telemetry.log.warn(`the VM of ${ip} has arrived without ${parts.join("; ")}`),
     leasing: host.services.leasing,
     mirror: parts.mirror,
     hasJustLeft: (mac) => departures.hasJustLeft(mac),

@@ -24,6 +24,25 @@ const leaseSchema = z.object({
 });
 export type MovedLease = z.infer<typeof leaseSchema>;
 
+const vmSchema = z.object({
+  record: z.optional(
+    z.object({
+      name: z.string(),
+      macs: z.readonly(z.array(mac)),
+      sources: z.readonly(z.array(z.string())),
+    }),
+  ),
+  reservation: z.optional(
+    z.union([
+      z.object({ kind: z.literal("mac"), name: mac }),
+      z.object({ kind: z.literal("vm"), name: z.string() }),
+    ]),
+  ),
+  isStatic: z.optional(z.boolean()),
+  /** The lease of a VM that wakes by name. It counts only if the new node records the same MAC for that name. */
+  lastLease: z.optional(leaseSchema),
+});
+
 /** `moves/<ip>`. */
 const moveSchema = z.looseObject({
   step: z.enum(MOVE_STEPS),
@@ -45,6 +64,8 @@ const moveSchema = z.looseObject({
   held: z.optional(z.boolean()),
   /** The name of the cluster's reservation that goes with it. */
   reservedFor: z.optional(z.string()),
+  /** What the old node has recorded of the VM. */
+  vm: z.optional(vmSchema),
   /** Why the node that has it keeps it. */
   refused: text,
   since: text,

@@ -24,6 +24,8 @@ export interface HolderFacts {
   readonly hasPort: boolean;
   /** Its port went a moment ago. */
   readonly hasJustLeft: boolean;
+  /** The new node takes the reservation too. An earlier release does not. */
+  readonly isCarried?: boolean;
 }
 
 /** Undefined where the address may go. */
@@ -38,7 +40,7 @@ export function reasonToKeep(
     return "it is in quarantine, because another host was seen using it";
   if (reservation?.holder.kind === "floating") return "it floats between VMs of that node";
   const isLocal = reservation !== undefined && reservation.cluster !== true;
-  if (isLocal && (lease?.state !== "leased" || isStatic(lease)))
+  if (isLocal && facts.isCarried !== true && (lease?.state !== "leased" || isStatic(lease)))
     return `it is reserved for ${describeHolder(reservation.holder)}: first run cocoon-net reserve --remove ${ip} there, or reserve it by name with --cluster`;
   if (claim.wakes !== undefined && (isLocal || reservation?.holder.name !== claim.wakes))
     return `it is not reserved for VM ${claim.wakes} in the cluster`;

@@ -53,21 +53,7 @@ export function decideStatic(
   const { mac, ip } = use;
   const draft = new Draft(ledger);
   const [held] = ledger.heldByGuest(mac);
-  // The VM may still use its DHCP address. That stays recorded until the VM has stopped answering for it.
-  if (held !== undefined && held.ip !== ip) {
-    const { pool: name, routed } = held;
-    const found = { owner: { kind: "found", evidence: "DHCP" }, state: "leased" } as const;
-    draft.put({
-      ...found,
-      ip: held.ip,
-      pool: name,
-      routed,
-      mac,
-      since: now,
-      sequence: draft.nextSequence(),
-    });
-    if (routed) draft.route(held.ip, undefined);
-  }
+  if (held !== undefined && held.ip !== ip) supersede(draft, held, now);
   const reservation = ledger.reservations.at(ip);
   const cocoon = use.cocoon ?? held?.cocoon;
   const byName = reservation?.holder.kind === "vm" ? reservation.holder.name : undefined;
@@ -85,6 +71,13 @@ export function decideStatic(
   if (lease.routed) draft.route(ip, mac);
   draft.events.push({ event: "lease.bound", ip, owner, pool: pool.name, renewed });
   return draft.decision(true);
+}
+
+/** The VM has another address now, but may still use this one. It stays recorded until the VM has stopped answering for it. */
+export function supersede(draft: Draft, { ip, pool, routed, mac }: GuestLease, now: Millis): void {
+  const found = { owner: { kind: "found", evidence: "DHCP" }, state: "leased" } as const;
+  draft.put({ ...found, ip, pool, routed, mac, since: now, sequence: draft.nextSequence() });
+  if (routed) draft.route(ip, undefined);
 }
 
 export interface FloatingRequest {

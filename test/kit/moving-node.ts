@@ -2,6 +2,7 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import { type Mac, ip } from "#core/address/address.ts";
+import { siteOfPool } from "#core/address/node-site.ts";
 import type { Pool } from "#core/address/range.ts";
 import { BrokerError } from "#core/errors.ts";
 import { Ledger } from "#core/ledger/ledger.ts";
@@ -137,11 +138,14 @@ export async function startMovingNode(
       ports: {
         isPresent: (mac) => guests.has(mac),
         macOnPort: async ({ mac }) => (mac && guests.has(mac) ? mac : undefined),
+        hasSent: () => false,
         left: () => undefined,
         arrived: () => undefined,
       },
       hasJustLeft: (mac) => justLeft.has(mac),
       ahead: () => 0,
+      site: async () => siteOfPool(pool),
+      incomplete: () => undefined,
       tell: () => undefined,
       late: () => undefined,
     });

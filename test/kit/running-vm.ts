@@ -34,9 +34,10 @@ export interface RunningVm extends Disposable {
   reaches(target: string, limit?: number): Promise<boolean>;
 }
 
-export async function runVm(node: BridgeLocation, mac: Mac): Promise<RunningVm> {
+/** With `fixed`, the VM uses that address without DHCP. */
+export async function runVm(node: BridgeLocation, mac: Mac, fixed?: string): Promise<RunningVm> {
   const vms = openVms(node);
-  const ip = await vms.boot(mac);
+  const ip = fixed ?? (await vms.boot(mac));
   let tap: Tap = vms.plug(mac);
   let port: Disposable = { [Symbol.dispose]: () => void vms[Symbol.asyncDispose]() };
   const [own, address] = [Buffer.from(macToBytes(mac)), bytesOf(ip)];

@@ -1,0 +1,126 @@
+// The part of a VM that moves with its address: its record and its reservation.
+
+import type { Ip, Mac } from "#core/address/address.ts";
+import { BrokerError } from "#core/errors.ts";
+import { isOfGuest } from "#core/ledger/lease.ts";
+import type { Ledger } from "#core/ledger/ledger.ts";
+import { putReservation, putVm, reservationKey, vmKey } from "#core/ledger/record.ts";
+import { type ReservationHolder, describeHolder } from "#core/ledger/reservations.ts";
+import { STATIC_UNTIL, isStatic } from "#core/ledger/static-lease.ts";
+import type { VmRecord } from "#core/ledger/vm-records.ts";
+import { userOf } from "#core/ledger/vm.ts";
+import type { DecisionTime } from "#core/time.ts";
+import { Draft } from "./decision-draft.ts";
+import { type Decision, unchanged } from "./effects.ts";
+import { supersede } from "./static-address.ts";
+import { decideSetVm, reservationsOfVm } from "./vm-record.ts";
+
+type Holder = Exclude<ReservationHolder, { kind: "floating" }>;
+
+export interface CarriedVm {
+  readonly record?: VmRecord | undefined;
+  /** The holder of the address's reservation. A reservation of the cluster moves by its name instead. */
+  readonly reservation?: Holder | undefined;
+  /** The VM uses the address without DHCP. */
+  readonly isStatic?: boolean | undefined;
+}
+
+/** Undefined where the address has neither a record nor a reservation. `mac` is that of its lease. */
+export function carriedWith(ledger: Ledger, ip: Ip, mac: Mac | undefined): CarriedVm | undefined {
+  const { holder, cluster } = ledger.reservations.at(ip) ?? {};
+  if (holder?.kind === "floating") return undefined;
+  const user = holder?.kind === "mac" ? holder.name : mac;
+  const record =
+    holder?.kind === "vm" ? ledger.vms.get(holder.name) : user && ledger.vms.ofMac(user);
+  if (record === undefined && holder === undefined) return undefined;
+  const lease = ledger.lease(ip);
+  return { record, reservation: cluster ? undefined : holder, isStatic: lease && isStatic(lease) };
+}
+
+/** For the old node, once the store has the VM. The record stays while another of the VM's interfaces needs it. */
+export function decideLeave(ledger: Ledger, ip: Ip, carried: CarriedVm): Decision<void> {
+  const draft = new Draft(ledger);
+  const reservation = ledger.reservations.at(ip);
+  if (reservation !== undefined && carried.reservation !== undefined)
+    draft.changes.push({ op: "delete", key: reservationKey(reservation.holder) });
+  const record = carried.record && ledger.vms.get(carried.record.name);
+  if (record === undefined) return draft.decision(undefined);
+  const { name, macs } = record;
+  const isNeeded =
+    macs.some((mac) => ledger.heldByGuest(mac).length + ledger.containersOfMac(mac).length > 0) ||
+    reservationsOfVm(ledger, name).some((other) => other.ip !== ip) ||
+    ledger.reservations.floatingOf(name).length > 0;
+  if (isNeeded) return draft.decision(undefined);
+  // The name is this node's only evidence when the VM wakes here again.
+  draft.changes.push(
+    reservation?.cluster ? putVm({ ...record, sources: [] }) : { op: "delete", key: vmKey(name) },
+  );
+  return draft.decision(undefined);
+}
+
+/**
+ * Adds the record to what this node has recorded of the VM, as a hypervisor's hook does before the VM arrives. Returns why it did not.
+ * `isNamed`: the host has named the VM here, so it may have other MACs than before.
+ */
+export function decideTakeRecord(
+  ledger: Ledger,
+  { name, macs, sources }: VmRecord,
+  isNamed: boolean,
+): Decision<string | undefined> {
+  const own = ledger.vms.get(name) ?? { macs: [], sources: [] };
+  if (!isNamed && own.macs.length > 0 && !own.macs.some((mac) => macs.includes(mac)))
+    return unchanged(`another VM on this node has the name ${name}`);
+  if (isNamed && sources.length === 0) return unchanged(undefined);
+  const decision = decideSetVm(ledger, {
+    name,
+    macs: isNamed ? own.macs : [...macs, ...own.macs],
+    sources: [...sources, ...own.sources],
+  });
+  const { outcome } = decision;
+  return { ...decision, outcome: outcome instanceof BrokerError ? outcome.message : undefined };
+}
+
+/** Reserves the address as it was on the old node. A reservation that this node has already stays. Returns why it did not. */
+export function decideTakeHolder(
+  ledger: Ledger,
+  ip: Ip,
+  holder: Holder,
+  record: VmRecord | undefined,
+): Decision<string | undefined> {
+  const { reservations, vms } = ledger;
+  const lease = ledger.lease(ip);
+  const mac = record?.macs[0] ?? lease?.mac;
+  const first = vms.get(holder.name)?.macs[0];
+  // The name may be another VM's here, which must not get the address.
+  const isNameTaken = holder.kind === "vm" && first !== undefined && first !== mac;
+  const wanted = isNameTaken ? mac && ({ kind: "mac", name: mac } as const) : holder;
+  if (wanted === undefined) return unchanged(`another VM on this node has the name ${holder.name}`);
+  const other = reservations.of(wanted) ?? reservations.at(ip);
+  if (other?.ip === ip && other.holder.name === wanted.name) return unchanged(undefined);
+  if (other !== undefined)
+    return unchanged(`this node reserves ${other.ip} for ${describeHolder(other.holder)}`);
+  const user = lease?.state === "leased" && { lastUser: userOf(lease.owner) };
+  return { ...unchanged(undefined), changes: [putReservation({ ip, holder: wanted, ...user })] };
+}
+
+/** A static address has no end, as long as it is reserved. */
+export function decideKeepStatic(ledger: Ledger, ip: Ip): Decision<void> {
+  const draft = new Draft(ledger);
+  const lease = ledger.lease(ip);
+  const isReserved = ledger.reservations.at(ip) !== undefined;
+  if (isReserved && lease !== undefined && isOfGuest(lease) && !isStatic(lease))
+    draft.put({ ...lease, until: STATIC_UNTIL });
+  return draft.decision(undefined);
+}
+
+/** The MAC uses `ip`, so its earlier leases on this node end. */
+export function decideSupersede(
+  ledger: Ledger,
+  mac: Mac,
+  ip: Ip,
+  { now }: DecisionTime,
+): Decision<void> {
+  const draft = new Draft(ledger);
+  for (const held of ledger.heldByGuest(mac)) if (held.ip !== ip) supersede(draft, held, now);
+  return draft.decision(undefined);
+}

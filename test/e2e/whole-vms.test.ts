@@ -1,0 +1,91 @@
+// A VM's name, source prefixes and reservations move with its addresses.
+
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { mac } from "#test/core/lease-fixtures.ts";
+import { centralServers } from "#test/kit/central-server.ts";
+import { openVms } from "#test/kit/guest-wire.ts";
+import { type LocalNode, localCluster } from "#test/kit/local-cluster.ts";
+import { type RunningVm, runVm } from "#test/kit/running-vm.ts";
+import { oneOf } from "#test/kit/sweep.ts";
+
+const ROUTER = "192.0.2.1";
+const PREFIX = "192.168.50.0/24";
+let cluster: Awaited<ReturnType<typeof localCluster>>;
+let one: LocalNode, two: LocalNode, three: LocalNode;
+
+beforeAll(async () => {
+  const [kind] = oneOf(Object.keys(centralServers));
+  cluster = await localCluster(kind!, [["--follow"], ["--follow"], []]);
+  [one, two, three] = [cluster.nodes[0]!, cluster.nodes[1]!, cluster.nodes[2]!];
+}, 300_000);
+afterAll(() => cluster[Symbol.asyncDispose]());
+
+const run = async (node: LocalNode, line: string) =>
+  (await node.cocoonNet(...line.split(" "))).trim();
+const recordOf = async (node: LocalNode, name: string) =>
+  JSON.parse(await run(node, "vm list -o json")).find((vm: { name: string }) => vm.name === name);
+
+async function migrate(node: LocalNode, ...nics: RunningVm[]): Promise<void> {
+  for (const nic of nics) nic.resumeOn(node)[Symbol.dispose]();
+  for (const nic of nics) expect(await nic.reaches(ROUTER)).toBe(true);
+}
+
+test("a VM with two reserved interfaces and a source prefix goes away and back", async () => {
+  await run(one, `vm set db --mac ${mac(1)} --mac ${mac(2)} --source ${PREFIX}`);
+  const addresses = [await run(one, "reserve --vm db"), await run(one, `reserve --mac ${mac(2)}`)];
+  using first = await runVm(one, mac(1));
+  using second = await runVm(one, mac(2));
+  const whole = { macs: [mac(1), mac(2)], sources: [PREFIX], addresses };
+  // libvirt's hook names the VM before it arrives.
+  await run(two, `vm set db --mac ${mac(1)} --mac ${mac(2)}`);
+  for (const [from, to] of [
+    [one, two],
+    [two, one],
+    [one, two],
+  ] as const) {
+    await migrate(to, first, second);
+    await expect.poll(() => recordOf(to, "db")).toMatchObject(whole);
+    await expect.poll(() => to.via(PREFIX)).toBe(first.ip);
+    expect(await recordOf(from, "db")).toBeUndefined();
+  }
+});
+
+test("an old lease on the new node does not keep the address from following", async () => {
+  await using earlier = openVms(two);
+  const old = await earlier.boot(mac(3));
+  earlier.unplug(mac(3));
+  using vm = await runVm(three, mac(3));
+  await migrate(two, vm);
+  expect((await two.leaseOf(vm.ip))?.mac).toBe(mac(3));
+  // The address in use moves on, and not the old one.
+  await migrate(one, vm);
+  expect(await one.leaseOf(old)).toBeUndefined();
+});
+
+test("a cluster reservation comes to a VM that resumes without DHCP, without follow", async () => {
+  for (const node of [one, three]) await run(node, `vm set web --mac ${mac(4)}`);
+  const ip = await run(one, "reserve --vm web --cluster");
+  using vm = await runVm(one, mac(4));
+  expect(vm.ip).toBe(ip);
+  await expect.poll(() => run(three, "reserve --list")).toMatch(/VM web.* elsewhere/);
+  await migrate(three, vm);
+  await migrate(one, vm);
+});
+
+test("a static address moves with its reservation, and goes home with it from a forgotten node", async () => {
+  const ip = await run(one, `reserve --vm fixed --mac ${mac(5)}`);
+  using vm = await runVm(one, mac(5), ip);
+  expect(await vm.reaches(ROUTER)).toBe(true);
+  await migrate(two, vm);
+  await migrate(one, vm);
+  await expect.poll(() => one.leaseOf(ip)).toMatchObject({ until: expect.stringMatching(/^209/) });
+
+  vm.resumeOn(three)[Symbol.dispose]();
+  await run(one, `move ${ip} --to node-3`);
+  expect(await vm.reaches(ROUTER)).toBe(true);
+  expect(await recordOf(one, "fixed")).toBeUndefined();
+  await expect.poll(() => run(one, "leases --cluster")).toContain(`${ip} `);
+  await three.broker.stop();
+  await run(one, "node forget node-3 --confirm-powered-off");
+  await expect.poll(() => recordOf(one, "fixed")).toMatchObject({ addresses: [ip] });
+});
