@@ -9,7 +9,7 @@ import type { LinkWitness } from "#core/ports.ts";
 import { isOfPool } from "#core/space/pool.ts";
 import { type Holdings, servedBlocks } from "#core/holdings/holdings.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
-import type { MovesLedger } from "#broker/moves/address-steps.ts";
+import type { MovesLedger } from "#broker/moves/take-vm.ts";
 
 export interface LinkChecks {
   /** The proof that the machine which wrote the state folder still runs elsewhere. `before`: that machine's address. */

@@ -41,7 +41,7 @@ export interface Follower extends Keeper {
   take(departures: Iterable<Departures>): void;
   /** The MAC may have appeared on a port. */
   note(mac: Mac): void;
-  /** The first MAC in that VM's record is on a port. The VM may never ask by DHCP. */
+  /** The first MAC in that VM's record has sent a frame. The VM may never ask by DHCP. */
   wake(mac: Mac, name: string): void;
   /** Undefined where the VM has no address elsewhere. Rejects where it insists on one that stays there. */
   bring(vm: Arrival): Promise<void> | undefined;

@@ -15,8 +15,8 @@ export interface MovePorts {
   portName(mac: Mac): string | undefined;
   /** The MACs that had a running port when the last broker ended, if that was a moment ago. */
   ranJustBefore(): readonly Mac[];
-  /** Calls back when a MAC's port or lease may have changed, and with `source` when it sends from an address without a lease. */
-  watch(listener: (mac: Mac, source?: Ip) => void): void;
+  /** Calls back when a MAC's port or lease may have changed, and with `frame` when it sends without a lease. */
+  watch(listener: (mac: Mac, frame?: { readonly source: Ip | undefined }) => void): void;
   /** The address has left. Its neighbours must now send to the bridge. */
   left(ip: Ip): void;
   /** The VM's address has come. Its ARP cache still has the old node's bridge. */

@@ -86,7 +86,10 @@ export function movePorts(
     },
     portName: (mac) => links.get(portOf(mac) ?? 0)?.name,
     ranJustBefore: () => guards.ranJustBefore(),
-    watch: (listener) => guards.ports.watch((mac, _port, source) => listener(mac, source)),
+    watch: (listener) =>
+      guards.ports.watch((mac, port, source) =>
+        listener(mac, port === undefined ? undefined : { source }),
+      ),
     async macOnPort(lease) {
       links.catchUp();
       if (!isOfContainer(lease))

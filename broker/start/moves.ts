@@ -7,6 +7,7 @@ import type { Pool } from "#core/address/range.ts";
 import { applicantOf, isKnownMac } from "#core/decide/guest-address.ts";
 import { reservationFor } from "#core/decide/reserve.ts";
 import { inWords } from "#core/errors.ts";
+import type { BusinessEvent } from "#core/events.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import type { Change } from "#core/ledger/record.ts";
 import { capabilitiesOf, isCloud } from "#core/platforms.ts";
@@ -21,6 +22,7 @@ import { readPeer } from "#cluster/peers.ts";
 import { openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import type { Config } from "#config/load.ts";
 import type { PoolFile } from "#state/pool-file.ts";
+import { holdingsOf } from "#state/pool-holdings.ts";
 import type { Keeper } from "#broker/keeper.ts";
 import type { Health, ProblemReport } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
@@ -36,6 +38,7 @@ import type { LeaseMirror } from "#broker/cluster/lease-mirror.ts";
 import type { MovePorts } from "#broker/moves/move-ports.ts";
 import { type Moves, createMoves } from "#broker/moves/moves.ts";
 import { ownInCloud } from "#broker/moves/own-in-cloud.ts";
+import { type Returns, returnUnused } from "#broker/moves/return-addresses.ts";
 import type { PeerFeedOptions } from "#broker/cluster/peer-feed.ts";
 import type { SelfFence } from "#broker/cluster/self-fence.ts";
 import type { StoreLink } from "#broker/cluster/store-link.ts";
@@ -47,11 +50,13 @@ const [MOVED, LATE, MISSING, NOT_FETCHED] = [
   "missing-addresses",
   "follow",
 ] as const;
+const HOMELESS = "homeless-addresses";
 const MAX_REPORTS = 8;
 
 export interface MovingNode {
   readonly config: Pick<Config, "follow" | "bgp">;
   readonly recorded: PoolFile;
+  readonly served: { readonly recorded: PoolFile };
   readonly pool: Pool;
   readonly owner: Pick<AddressOwner, "write" | "settle">;
   readonly services: {
@@ -102,7 +107,9 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
     addressOf: (mac) => ledger.heldByGuest(mac)[0]?.ip,
   });
   const names = keepClusterNames({ ledger, isOwn, joined, storeLink, health });
-  const moves = ownMoves(host, parts, departures, () => {
+  const returns = isCloud(recorded.platform) ? undefined : returnsOf(host, parts);
+  const moves = ownMoves(host, parts, departures, (event) => {
+    if (event.event === "address.arrived") returns?.note(event.ip);
     names.touch();
     for (const [ip] of failures) if (isOwn(ip)) failures.delete(ip);
   });
@@ -151,10 +158,11 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
   });
   if (immovable === undefined) {
     for (const { mac } of ledger.leases()) if (mac !== undefined) departures.note(mac);
-    ports.watch((mac, source) => {
+    ports.watch((mac, frame) => {
       departures.note(mac);
-      if (source !== undefined) stranded.note(mac, source);
-      const record = ledger.vms.ofMac(mac);
+      if (frame?.source !== undefined) stranded.note(mac, frame.source);
+      // A paused VM keeps its port, and must not fetch its address back.
+      const record = frame && ledger.vms.ofMac(mac);
       if (record?.macs[0] === mac) follower.wake(mac, record.name);
     });
   }
@@ -174,12 +182,34 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
     });
   return {
     moves,
-    tasks: [names, follower, stranded],
+    tasks: [names, follower, stranded, ...(returns === undefined ? [] : [returns])],
     reservations: { node, names, fetch, immovable, joined },
     awaits: (mac) => follower.awaits(mac) || comingFor(mac) !== undefined,
     bring: (vm) => follower.bring(vm),
     awaitsNames: () => names.elsewhere().some(() => true),
   };
+}
+
+function returnsOf(host: MovingNode, { joined }: Parts): Returns {
+  const { config, health, telemetry } = host;
+  const { nodeName: node } = host.recorded;
+  return returnUnused({
+    ...host,
+    node,
+    joined,
+    ledger: host.services.ledger,
+    holdings: () => holdingsOf(host.served.recorded),
+    now: () => performance.now(),
+    returned: (ip, home) =>
+      home === undefined
+        ? telemetry.log.info(`${ip} is unused and its block has no node, so it is free again`)
+        : telemetry.record({ event: "address.left", ip, to: home }),
+    homeless: (ips) =>
+      health.warn(
+        HOMELESS,
+        ips.length === 0 || config.bgp ? [] : [problemOf(HOMELESS, { ips, node })],
+      ),
+  });
 }
 
 const isOfReservation = (change: Change): boolean =>
@@ -201,7 +231,7 @@ function ownMoves(
   host: MovingNode,
   parts: Parts,
   departures: DepartureList,
-  changed: () => void,
+  changed: (event: BusinessEvent) => void,
 ): Moves {
   const { recorded, pool, peers, health } = host;
   const { nodeName: node } = recorded;
@@ -220,7 +250,7 @@ function ownMoves(
     ahead: () => host.clock.ahead(),
     tell(event) {
       host.telemetry.record(event);
-      changed();
+      changed(event);
     },
     async ownInCloud(ips) {
       using hands = openCloudHands();

@@ -71,13 +71,12 @@ export function decideTakeRecord(
   if (!isNamed && own.macs.length > 0 && !own.macs.some((mac) => macs.includes(mac)))
     return unchanged(`another VM on this node has the name ${name}`);
   if (isNamed && sources.length === 0) return unchanged(undefined);
-  const decision = decideSetVm(ledger, {
+  const { outcome, changes } = decideSetVm(ledger, {
     name,
     macs: isNamed ? own.macs : [...macs, ...own.macs],
     sources: [...sources, ...own.sources],
   });
-  const { outcome } = decision;
-  return { ...decision, outcome: outcome instanceof BrokerError ? outcome.message : undefined };
+  return { ...unchanged(outcome instanceof BrokerError ? outcome.message : undefined), changes };
 }
 
 /** Reserves the address as it was on the old node. A reservation that this node has already stays. Returns why it did not. */

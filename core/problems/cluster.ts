@@ -42,6 +42,12 @@ export const CLUSTER_PROBLEMS = {
     advice: "if why --cluster finds no holder of {ip} once all nodes are Ready",
     run: MOVE,
   },
+  "homeless-addresses": {
+    what: "outside hosts may not reach {ips}",
+    why: "their traffic entered through the node of their subnet, which has left the cluster",
+    advice:
+      "on your router, route each address to {node}; this warning stays until the VMs have other addresses",
+  },
   "unrouted-addresses": {
     severity: "problem",
     what: "moved addresses have no route: {ips}",

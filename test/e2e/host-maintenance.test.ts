@@ -51,4 +51,11 @@ test.each(oneOf(Object.keys(centralServers)))("%s: a host is evacuated", async (
   await one.broker.stop();
   const forgotten = await two.tryCocoonNet("node", "forget", "node-1", "--confirm-powered-off");
   expect(forgotten).toMatchObject({ code: 0, stderr: expect.stringMatching(row) });
+  const status = async () => (await two.tryCocoonNet("status")).stdout;
+  await expect.poll(status).toContain(`outside hosts may not reach ${ip}`);
+
+  // The deleted VM's address no longer pins the subnet.
+  await vm[Symbol.asyncDispose]();
+  await two.cocoonNet("leases", "--forget", ip);
+  await expect.poll(() => two.cocoonNet("nodes")).not.toContain(`${ip}/32`);
 });

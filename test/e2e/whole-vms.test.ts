@@ -72,6 +72,17 @@ test("a cluster reservation comes to a VM that resumes without DHCP, without fol
   await migrate(one, vm);
 });
 
+test("a deleted VM's address returns to its block", async () => {
+  const vm = await runVm(one, mac(6));
+  await migrate(two, vm);
+  await expect.poll(() => two.leaseOf(vm.ip)).toBeDefined();
+  vm[Symbol.dispose]();
+  // The second command ends the cooling.
+  for (let step = 0; step < 2; step++) await run(two, `leases --forget ${vm.ip}`);
+  await expect.poll(() => run(two, "nodes")).not.toContain(`${vm.ip}/32`);
+  expect(await run(one, `reserve ${vm.ip} --mac ${mac(7)}`)).toBe(vm.ip);
+});
+
 test("a static address moves with its reservation, and goes home with it from a forgotten node", async () => {
   const ip = await run(one, `reserve --vm fixed --mac ${mac(5)}`);
   using vm = await runVm(one, mac(5), ip);
