@@ -36,6 +36,8 @@ export interface AddressStepOptions extends TakeVmOptions {
   readonly mirror: Pick<LeaseMirror, "note">;
   readonly ports: Pick<MovePorts, "isPresent" | "macOnPort" | "hasSent" | "left" | "arrived">;
   readonly hasJustLeft: (mac: Mac) => boolean;
+  /** The address has come for a MAC that was seen on a port. */
+  readonly followed?: (mac: Mac) => void;
   /** How far the wall clock is ahead of the ledger's. */
   readonly ahead: () => Millis;
   /** The address has come without these parts of its VM. */
@@ -162,6 +164,8 @@ export function addressSteps(options: AddressStepOptions) {
       await leasing.submit("REQUEST", (state, moment) => decideSupersede(state, mac, ip, moment));
     // The lease has its route and its guards, so the VM need not wait for the rest of the node's set-up.
     if (isLeased && isNew) ports.arrived(mac, ip, home.gateway);
+    if (isLeased && isNew && move.follows === mac && move.to.node !== move.from.node)
+      options.followed?.(mac);
     if (reservedFor !== undefined)
       await leasing.submit("RESERVE", (state) => decideTakeReservation(state, ip, reservedFor));
     const missing = await takeVm(options, ip, move);

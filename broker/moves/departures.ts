@@ -12,6 +12,8 @@ const JUST_LEFT: Millis = 30 * SECOND;
 const UNHEARD: Millis = 5 * MINUTE;
 /** Departures that end within this time share a write. */
 const SLACK: Millis = 5 * SECOND;
+/** Between two checks of a VM that has not used its moved address yet. */
+const UNPLACED: Millis = SECOND / 2;
 
 export interface DepartureOptions {
   readonly node: string;
@@ -29,6 +31,8 @@ export interface DepartureList {
   /** The MAC's port or lease may have changed. */
   note(mac: Mac): void;
   hasJustLeft(mac: Mac): boolean;
+  /** The MAC's address has followed it here. The VM may move on before it uses the address, or have done so. */
+  followed(mac: Mac, hasPort: () => boolean): void;
 }
 
 export function listDepartures(options: DepartureOptions): DepartureList {
@@ -64,7 +68,25 @@ export function listDepartures(options: DepartureOptions): DepartureList {
       return Math.min(...left.values().map(({ until }) => until)) - now() + SLACK;
     },
   });
-  return {
+  /** Only a MAC that has used its address is present, so nothing reports the end of an unplaced one's port. */
+  const unplaced = new Set<Mac>();
+  function checkUnplaced(mac: Mac, hasPort: () => boolean): void {
+    const ip = addressOf(mac);
+    if (ip !== undefined && !isPresent(mac) && hasPort())
+      return void setTimeout(checkUnplaced, UNPLACED, mac, hasPort).unref();
+    unplaced.delete(mac);
+    if (ip !== undefined && !left.has(mac)) running.set(mac, ip);
+    list.note(mac);
+  }
+
+  const list: DepartureList = {
+    followed(mac, hasPort) {
+      // An earlier departure from this node is over.
+      if (left.delete(mac)) publisher.touch();
+      if (unplaced.has(mac)) return;
+      unplaced.add(mac);
+      checkUnplaced(mac, hasPort);
+    },
     hasJustLeft: (mac) => now() < (left.get(mac)?.until ?? 0),
     note(mac) {
       const before = running.get(mac);
@@ -81,4 +103,5 @@ export function listDepartures(options: DepartureOptions): DepartureList {
       publisher.touch();
     },
   };
+  return list;
 }

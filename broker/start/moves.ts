@@ -247,6 +247,7 @@ function ownMoves(
     leasing: host.services.leasing,
     mirror: parts.mirror,
     hasJustLeft: (mac) => departures.hasJustLeft(mac),
+    followed: (mac) => departures.followed(mac, () => host.ports.portName(mac) !== undefined),
     ahead: () => host.clock.ahead(),
     tell(event) {
       host.telemetry.record(event);

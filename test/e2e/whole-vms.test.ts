@@ -72,6 +72,13 @@ test("a cluster reservation comes to a VM that resumes without DHCP, without fol
   await migrate(one, vm);
 });
 
+test("an idle VM migrates again before it has used its address", async () => {
+  using vm = await runVm(one, mac(8));
+  vm.resumeOn(two)[Symbol.dispose]();
+  await expect.poll(() => two.leaseOf(vm.ip)).toBeDefined();
+  await migrate(one, vm);
+});
+
 test("a deleted VM's address returns to its block", async () => {
   const vm = await runVm(one, mac(6));
   await migrate(two, vm);
