@@ -28,6 +28,8 @@ const EVERY_STATION = Uint8Array.of(255, 255, 255, 255, 255, 255);
 const BROADCAST = 0xffffffff;
 /** Datagrams that one turn of the loop takes in calls of 64; the rest waits in the kernel for the next. */
 const CALLS_PER_TURN = 4;
+/** Requests that are kept while the broker starts. */
+const EARLY_LIMIT = 4_096;
 /** Offsets of the server's and the hardware address in a BOOTP message (RFC 951 3). */
 const SIADDR = 20;
 const CHADDR = 28;
@@ -65,7 +67,16 @@ class BridgeSocket implements DhcpSocket {
   readonly #options: DhcpSocketOptions;
   readonly #source: number;
   #opened: Opened | undefined;
-  #handler: (datagram: Uint8Array, source: Ip) => void = () => undefined;
+  /** Requests that came before the server runs. */
+  readonly #early: (readonly [Uint8Array, Ip])[] = [];
+  #handler = (datagram: Uint8Array, source: Ip): void => {
+    if (this.#early.length === EARLY_LIMIT) return;
+    // The next read overwrites the datagram.
+    if (this.#early.push([Buffer.from(datagram), source]) === EARLY_LIMIT)
+      this.#options.trouble(
+        new Error(`${EARLY_LIMIT} requests wait for the start; more are dropped`),
+      );
+  };
   #flushing = false;
   #turned = false;
   #calls = 0;
@@ -104,6 +115,7 @@ class BridgeSocket implements DhcpSocket {
 
   receive(handler: (datagram: Uint8Array, source: Ip) => void): void {
     this.#handler = handler;
+    for (const [datagram, source] of this.#early.splice(0)) handler(datagram, source);
   }
 
   send(reply: Uint8Array, destination: Destination): void {
