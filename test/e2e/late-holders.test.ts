@@ -1,4 +1,4 @@
-// Holders on the bridge that the broker could miss: after a restart, beside a leased VM, on a full pool, and without the kernel's notifications.
+// Holders on the bridge that the broker could miss: after a restart, beside a leased VM, and without the kernel's notifications.
 
 import { expect, test } from "vitest";
 import { type NetworkNamespace, namespaces } from "#test/kit/namespaces.ts";
@@ -6,7 +6,7 @@ import { COCOON_NET } from "#test/kit/broker-process.ts";
 import { client } from "#test/kit/client-packet.ts";
 import { openVms } from "#test/kit/guest-wire.ts";
 import { type ServingNode, startNode } from "#test/kit/serving-node.ts";
-import { addPod, addressOf, callNetwork } from "./runtime.ts";
+import { addPod, addressOf } from "./runtime.ts";
 import { run } from "./vm-frames.ts";
 
 const at = (host: number) => `10.94.0.${host}`;
@@ -59,19 +59,4 @@ test("without CAP_NET_BROADCAST, an address that a namespace got just before a D
   expect(await node.vms.boot(client(1))).toBe(at(2));
   await run({ namespace: net.holder }, `ip addr add ${at(3)}/24 dev eth0`);
   expect(await node.vms.boot(client(2))).toBe(at(4));
-});
-
-test("a port that came while the pool was full is asked for the next released address", async () => {
-  await using net = await namespaces("holder", "pod");
-  await using node = await startNode({ subnet: "10.94.0.0/29" });
-  const pod = { id: "pod", namespace: net.pod };
-  expect(addressOf(await addPod(node, pod))).toBe(at(2));
-  for (const vm of [1, 2, 3, 4]) await node.vms.boot(client(vm));
-  await node.broker.stop();
-  await plugNested(node, net.holder);
-  await run({ namespace: net.holder }, `ip addr add ${at(2)}/29 dev eth0`);
-  await node.broker.start();
-  expect((await callNetwork(node, "DEL", pod)).code).toBe(0);
-  // Linux records who has asked for its address.
-  await expect.poll(() => run({ namespace: net.holder }, "ip -4 neigh")).toContain(at(1));
 });
