@@ -197,6 +197,8 @@ export const addressAnswer = z.object({
   excluded: z.optional(z.string()),
   lease: z.optional(leaseAnswer),
   reservedFor: z.optional(z.string()),
+  /** The ports of the bridge that hold the address without its lease. It is not allocated meanwhile. */
+  usedOn: z.optional(z.array(z.string())),
   /** What the kernel says; absent where it could not be asked. */
   route: z.optional(z.object({ present: z.boolean(), expected: z.boolean() })),
   neighbour: z.optional(z.object({ mac: z.string(), state: z.optional(z.string()) })),

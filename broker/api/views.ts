@@ -152,7 +152,7 @@ export function addressView(
   ahead: Millis,
   portOf?: PortOf,
   stateOf?: StateOf,
-): Pick<AddressAnswer, "ip" | "pool" | "excluded" | "lease" | "reservedFor"> {
+): Pick<AddressAnswer, "ip" | "pool" | "excluded" | "lease" | "reservedFor" | "usedOn"> {
   const lease = ledger.lease(ip);
   if (lease !== undefined && isHandedOver(ledger, pool, lease))
     return { ip, excluded: HANDED_OVER };
@@ -163,10 +163,12 @@ export function addressView(
     offer === undefined
       ? lease && leaseView(ledger, lease, ahead, portOf, stateOf)
       : offerView(offer, pool, ahead, portOf);
+  const usedOn = ledger.holders.of(ip).flatMap(({ ports }) => ports);
   return {
     ip,
     ...(excluded === undefined ? { pool: lease?.pool ?? leasePoolOf(pool, ip) } : { excluded }),
     reservedFor: reservedFor(ledger, ip),
+    ...(usedOn.length === 0 || lease?.state === "leased" ? {} : { usedOn }),
     ...(shown === undefined ? {} : { lease: shown }),
   };
 }

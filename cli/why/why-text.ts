@@ -17,10 +17,11 @@ export function addressText(answer: AddressAnswer, now: number, port?: PortFacts
     [
       "state",
       answer.excluded === undefined
-        ? (lease?.state ?? "free")
+        ? (lease?.state ?? (answer.usedOn === undefined ? "free" : "in use without a lease"))
         : `not allocated here: ${answer.excluded}`,
     ],
   ];
+  if (answer.usedOn !== undefined) pairs.push(["used on", answer.usedOn.join(", ")]);
   if (answer.reservedFor !== undefined) pairs.push(["reserved", `for ${answer.reservedFor}`]);
   if (lease !== undefined) {
     pairs.push(

@@ -47,4 +47,5 @@ test("an address that a port holds without a lease is not counted as free", () =
   for (const held of ["10.9.0.1", "10.9.0.2", "10.9.0.3"])
     ledger.holders.add(ip(held), { ports: ["other"], macs: [], isChecked: false });
   expect(poolView(ledger, node)).toMatchObject({ size: 5, free: 3, leased: 1 });
+  expect(addressView(ledger, node, ip("10.9.0.3"), 0).usedOn).toEqual(["other"]);
 });
