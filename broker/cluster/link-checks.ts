@@ -14,7 +14,7 @@ import type { MovesLedger } from "#broker/moves/take-vm.ts";
 export interface LinkChecks {
   /** The proof that the machine which wrote the state folder still runs elsewhere. `before`: that machine's address. */
   original(before: string | undefined, isNewBoot: boolean): Promise<string | undefined>;
-  /** Ends the leases of the addresses that another node serves. True where there are such addresses. */
+  /** Ends the leases of the addresses that another node serves. True where there are such addresses, or may be. */
   endMoved(): Promise<boolean>;
 }
 
@@ -24,6 +24,8 @@ interface Options {
   readonly pool: Pool;
   readonly leasing: MovesLedger;
   readonly log: Pick<Telemetry["log"], "warn">;
+  /** Addresses may have moved behind a router, where ARP does not find them. */
+  readonly movesAcrossRouters: boolean;
   /** This machine's own address. */
   readonly address: () => string | undefined;
 }
@@ -57,7 +59,7 @@ export function linkChecks(options: Options): LinkChecks {
         log.warn(`another node serves ${ip}, so this node's state is an old copy`);
         await leasing.submit("REUSE", (ledger, now) => decideHandOver(ledger, ip, now));
       }
-      return [...moved].length > 0;
+      return [...moved].length > 0 || options.movesAcrossRouters;
     },
   };
 }

@@ -110,6 +110,7 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
         pool,
         leasing,
         log: telemetry.log,
+        movesAcrossRouters: host.config.bgp,
         address: ownAddress,
       }),
     serves: (ip) => isOfPool(pool, ip),

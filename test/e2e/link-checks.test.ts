@@ -85,6 +85,24 @@ test("while the store is down, an old disk image allocates nothing, and a curren
   expect(await proxies(host)).toBe("");
 });
 
+test("with bgp, a node that boots without the store allocates only once it is back", async () => {
+  await using undo = new AsyncDisposableStack();
+  const { nodes, store } = undo.use(await localCluster("redis", [[]]));
+  const node = nodes[0]!;
+  const pod = { id: "pod", namespace: undo.use(await namespaces("pod")).pod };
+  await node.broker.stop();
+  await store.kill();
+  await boot(undo, { ...node, command: [...node.command, "--bgp"] });
+  expect((await callNetwork(node, "ADD", pod)).stdout).toContain("may be an old copy");
+
+  await store.start();
+  await callNetwork(node, "DEL", pod);
+  await expect
+    .poll(() => askSocket(node.paths.socket, "GET", "/readyz"))
+    .toMatchObject({ status: 200 });
+  expect((await callNetwork(node, "ADD", pod)).code).toBe(0);
+});
+
 test("an old disk image gives no new holder an address that has gone home", async () => {
   await using undo = new AsyncDisposableStack();
   const { nodes, store } = undo.use(await localCluster("redis", [[], []]));
