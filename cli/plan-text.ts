@@ -48,7 +48,7 @@ export const verbOf = ({ action }: Step): string => (action === "make" ? "create
 function stepInWords(step: Step): string {
   const { target, detail } = step;
   // The detail of a step on the node's network is a whole instruction.
-  if (target === "node") return detail;
+  if (target === "node") return step.action === "keep" ? `keep ${detail}` : detail;
   return `${verbOf(step)} ${target}: ${detail}`;
 }
 
