@@ -73,6 +73,11 @@ export const TRAFFIC_PROBLEMS = {
     why: "a NOTRACK rule keeps the packets from conntrack, so NAT skips them: {rule}",
     advice: "narrow or delete that rule",
   },
+  "host settings/queue": {
+    ...CUT_OFF,
+    why: "the qdisc of {link} has sent no packet and dropped {dropped}: {text}",
+    advice: "change or delete that qdisc",
+  },
   "host settings/route": {
     ...CUT_OFF,
     why: "the node has {answer}",
@@ -90,6 +95,11 @@ export const TRAFFIC_PROBLEMS = {
     why: "dropped in table {family} {table}, chain {chain}: {rule}",
     advice: "change that rule unless it is intended; to see its chain",
     run: "nft --handle list chain {family} {table} {chain}",
+  },
+  "path/guard": {
+    ...FAILS,
+    why: "dropped in table {family} {table}, chain {chain}: {rule}; the broker's source check refuses this MAC or address on the port",
+    advice: "status names the sender and the remedy",
   },
   "path/untraced-rule": {
     ...FAILS,
@@ -157,6 +167,16 @@ export const TRAFFIC_PROBLEMS = {
     why: "the bridge's forwarding entry is {entry}, but the guest is on {port}",
     advice: "delete that entry",
   },
+  "path/not-flooded": {
+    ...FAILS,
+    why: "the bridge has no forwarding entry for {mac}, and flooding is off on {port}",
+    advice: "turn flooding on for that port",
+  },
+  "path/own-address": {
+    ...FAILS,
+    why: "the node itself has the address {ip}, on {link}",
+    advice: "take that address off {link}",
+  },
   "path/unresolved": {
     ...FAILS,
     why: "{hop} does not answer ARP on {link}",
@@ -176,6 +196,11 @@ export const TRAFFIC_PROBLEMS = {
     ...FAILS,
     why: "the path works, but {target} or a firewall on the way refused the connection",
     advice: "check that the server listens on that port",
+  },
+  "path/diverted": {
+    ...FAILS,
+    why: "it was refused by {server}, to which it was sent in {rule}",
+    advice: "start that server, or change that rule",
   },
   "path/no-reply": {
     ...FAILS,

@@ -23,6 +23,7 @@ import {
   linkState,
   misdirected,
   mtu,
+  ownAddress,
   portState,
   queues,
   unresolved,
@@ -48,15 +49,17 @@ type Suspect = () => Suspicion | Report | undefined;
 const ruleText = ({ table, chain, rule }: TracedRule): string =>
   `table ${table}, chain ${chain}: ${rule}`;
 
+const foreignRules = ({ rules }: Journey): readonly TracedRule[] =>
+  rules.filter(({ chain, table }) => !/cocoon-net/i.test(table + chain));
+
 export async function findCause(flow: Flow, seen: Observation, peer?: PeerGateway): Promise<Cause> {
   const [request, reply] = [journeyOf(seen, flow, false), journeyOf(seen, flow, true)];
-  if (reply.isDelivered && reply.seen.some(({ headers }) => headers.isReset === true))
-    return {
-      ...problemOf("path/refused", { target: flow.to.ip }),
-      isInferred: false,
-      isOurs: false,
-    };
-  const hasReply = reply.seen.length > 0;
+  const isReset = reply.seen.some(({ headers }) => headers.isReset === true);
+  // A rule that rejects with a TCP reset answers in the target's name.
+  const isRejected = isReset && request.drop !== undefined && !request.isDelivered;
+  if (reply.isDelivered && isReset && !isRejected)
+    return { ...refusal(request), isInferred: false, isOurs: false };
+  const hasReply = reply.seen.length > 0 && !isRejected;
   // The node's own reply may fail before its first step.
   const isAnswerMissing = request.isDelivered && !hasReply;
   const lost = hasReply ? reply : request;
@@ -67,13 +70,15 @@ export async function findCause(flow: Flow, seen: Observation, peer?: PeerGatewa
     (await misdirected(lost.to, seen.bridge));
   if (drop !== undefined && !isAnswerMissing && !misled) {
     const [family = "", table = ""] = drop.table.split(" ");
-    const report = problemOf("path/rule", { ...drop, family, table });
+    const isGuard = drop.table === "bridge cocoon-net" && drop.chain === "on_source";
+    const report = problemOf(isGuard ? "path/guard" : "path/rule", { ...drop, family, table });
     return { ...report, isInferred: false, isOurs: SETTING_RULES.test(report.why) };
   }
   const route = await routeOf(lost, seen.bridge);
   const suspects =
     isAnswerMissing || peer !== undefined ? await silence(request, reply, route, seen, peer) : [];
-  let found = misled || undefined;
+  const guest = [flow.from, flow.to].find(({ kind }) => kind === "guest");
+  let found = misled || (guest && (await ownAddress(guest.ip)));
   for (const suspect of [...(isAnswerMissing ? [] : suspectsOf(lost, route, seen)), ...suspects])
     found ??= await suspect();
   found ??= problemOf("path/unexplained");
@@ -82,11 +87,21 @@ export async function findCause(flow: Flow, seen: Observation, peer?: PeerGatewa
     last === undefined
       ? "no step was seen"
       : `the ${lost.isReply ? "reply" : "request"} was last seen at "${last}"`;
-  const changed = lost.rules.findLast(
-    ({ chain, table, rule }) => CHANGES.test(rule) && !/cocoon-net/i.test(table + chain),
-  );
+  const changed = foreignRules(lost).findLast(({ rule }) => CHANGES.test(rule));
   const why = `${where}; inferred: ${found.why}${changed === undefined ? "" : `; it was changed in ${ruleText(changed)}`}`;
   return { ...found, why, isInferred: true, isOurs: SETTING_RULES.test(found.why) };
+}
+
+/** Who refused a connection: its target, or the server to which a rule sent it. */
+function refusal(request: Journey): Report {
+  const rule = foreignRules(request).findLast((one) => /\b(?:dnat|redirect)\b/i.test(one.rule));
+  const { destination, destinationPort } = request.seen.at(-1)?.headers ?? {};
+  return rule === undefined
+    ? problemOf("path/refused", { target: request.to.ip })
+    : problemOf("path/diverted", {
+        server: `${destination}:${destinationPort}`,
+        rule: ruleText(rule),
+      });
 }
 
 /** The route of the packet as it was last seen, after NAT and marks. */

@@ -73,16 +73,29 @@ export const mtu = (link: LinkFacts | undefined, size = 0): Report | undefined =
     ? problemOf("path/mtu", { link: link.ifname, mtu: link.mtu, size })
     : undefined;
 
-/** The node sends the guest's frames to another MAC, or the bridge sends them to another port. */
+/** The node sends the guest's frames to another MAC, or the bridge sends them to another port or to none. */
 export async function misdirected({ ip, mac, link, kind }: End, bridge: string): Suspicion {
   if (kind !== "guest" || mac === undefined) return undefined;
   const [entry] = await linesFrom("ip", "neighbour", "show", ip, "dev", bridge);
   if (entry?.includes(" lladdr ") === true && !entry.includes(mac))
     return problemOf("path/neighbour", { entry, mac });
   const [learned] = await linesFrom("bridge", "fdb", "get", mac, "br", bridge);
-  return learned === undefined || learned.includes(` dev ${link} `)
+  if (learned === undefined) {
+    const flags = await linesFrom("bridge", "-details", "link", "show", "dev", link ?? "");
+    return / flood off/.test(flags.join(" "))
+      ? problemOf("path/not-flooded", { port: link ?? "", mac })
+      : undefined;
+  }
+  return learned.includes(` dev ${link} `)
     ? undefined
     : problemOf("path/forwarding-entry", { entry: learned, port: link ?? "" });
+}
+
+/** The kernel refuses packets that arrive from one of the node's own addresses. */
+export async function ownAddress(ip: End["ip"]): Suspicion {
+  const [line] = await linesFrom("ip", "-4", "-brief", "address", "show", "to", ip);
+  const link = line?.split(/[ @]/)[0];
+  return link === undefined ? undefined : problemOf("path/own-address", { ip, link });
 }
 
 /** The next hop does not answer ARP. */
