@@ -7,7 +7,7 @@ import { asError } from "#core/errors.ts";
 import type { Report } from "#core/problems/row.ts";
 import { problemOf } from "#core/problems/table.ts";
 import { runCommand } from "./command.ts";
-import { type LinkFacts, linesFrom } from "./link-facts.ts";
+import { type LinkFacts, linesFrom, readQueues } from "./link-facts.ts";
 import { blockedForAll } from "./packet-filters.ts";
 import { sysctls } from "./sysctl.ts";
 
@@ -54,6 +54,14 @@ export function conntrackFull(): Report | undefined {
   return limit > 0 && count >= limit * FULL
     ? problemOf("host settings/conntrack-full", { count, limit })
     : undefined;
+}
+
+/** A shaper drops packets too, but it also sends some. */
+export async function closedQueue(link: string): Promise<Report | undefined> {
+  const queue = (await readQueues(link)).find(
+    ({ text, sent, dropped }) => / root\b/.test(text) && sent === 0 && dropped > 0,
+  );
+  return queue && problemOf("host settings/queue", { link, ...queue });
 }
 
 /** Each list holds the same paths for another guest. */

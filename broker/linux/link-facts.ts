@@ -62,16 +62,18 @@ export async function readFilters(
 export interface Queue {
   /** Such as `pfifo 8001: root limit 0p`. */
   readonly text: string;
+  readonly sent: number;
   readonly dropped: number;
   readonly waiting: number;
 }
 
 export async function readQueues(link: string): Promise<readonly Queue[]> {
   const text = (await linesFrom("tc", "-s", "qdisc", "show", "dev", link)).join("\n");
-  return [...text.matchAll(/^qdisc (.*)\n.*dropped (\d+).*\nbacklog \S+ (\d+)p/gm)]
+  return [...text.matchAll(/^qdisc (.*)\n.* (\d+) pkt .*dropped (\d+).*\nbacklog \S+ (\d+)p/gm)]
     .filter(([, queue = ""]) => !/^(noqueue|clsact|ingress) /.test(queue))
-    .map(([, queue = "", dropped, waiting]) => ({
+    .map(([, queue = "", sent, dropped, waiting]) => ({
       text: queue.replace(/ refcnt \d+/, ""),
+      sent: Number(sent),
       dropped: Number(dropped),
       waiting: Number(waiting),
     }));

@@ -4,6 +4,7 @@ import type { ApiClient } from "#api/client.ts";
 import { OUTSIDE, forwardedPaths } from "#broker/firewall/paths.ts";
 import {
   arpOff,
+  closedQueue,
   conntrackFull,
   forwardingOff,
   lookUpRoute,
@@ -55,6 +56,7 @@ export async function checkHostSettings(
     arpOff(link),
     spanningTree(link),
     conntrackFull(),
+    ...(await Promise.all([bridge, ...uplinks].map(closedQueue))),
     // A node without a way out may be meant so.
     unrouted && { ...(await routeFault(unrouted)), severity: "warning" as const },
     usesNat ? await untracked(...ways) : undefined,
