@@ -143,7 +143,9 @@ function commandsOf(
     `table ${family} ${TABLE} { flags owner; ${chains.join(" ")} }\n`;
   const hooked = Object.entries(HOOKS).map(([family, hooks]) => {
     const chains = hooks.flatMap((hook) => {
-      const starts = family === "arp" || hook === "prerouting" || hook === "output";
+      // A reply has the guest's address only after NAT.
+      const isAfterNat = samples === true && family === "ip" && hook === "forward";
+      const starts = family === "arp" || hook === "prerouting" || hook === "output" || isAfterNat;
       const own =
         family === "ip" && hook === "output" ? [`oif 1 udp dport ${loopPort} ${MARK}`] : [];
       const drops =

@@ -126,14 +126,28 @@ async function summarise(
   return withSteps(finding, request, reply);
 }
 
-/** The flow of a packet that was traced. Under the rate limit, only some are. */
+/** The flow of a packet that was traced. Under the rate limit, only some are. A packet that a rule dropped comes first. */
 function sampleOf(sent: readonly Sighting[], guest: RunningGuest, gateway: Ip, all: Observation) {
   const keyOf = ({ headers }: Sighting): string =>
     `${headers.protocol} ${headers.sourcePort} ${headers.id}`;
   const first = all.families.includes("netdev") ? "netdev ingress" : "ip prerouting";
   const traced = new Set(all.sightings.filter(({ place }) => place === first).map(keyOf));
+  // Our guards drop the copies that the bridge floods to other ports.
+  const drops = all.sightings.filter(({ rules }) =>
+    rules.some(
+      ({ table, verdict }) => verdict === "drop" && !table.startsWith("bridge cocoon-net"),
+    ),
+  );
+  const dropped = new Set(drops.map(keyOf));
+  const unanswered = new Set(
+    drops.map(({ headers: one }) => `${one.source} ${one.destinationPort}`),
+  );
+  const stopped = sent.find((one) => dropped.has(keyOf(one)));
   const { headers } =
-    sent.find((one) => traced.has(keyOf(one))) ?? sent.reduce((earliest) => earliest);
+    stopped ??
+    sent.find(({ headers: one }) => unanswered.has(`${one.destination} ${one.sourcePort}`)) ??
+    sent.find((one) => traced.has(keyOf(one))) ??
+    sent.reduce((earliest) => earliest);
   const ip = parseIp(headers.destination) ?? gateway;
   const from: End = { kind: "guest", ip: guest.ip, mac: guest.mac, link: guest.port.ifname };
   const flow: Flow = {
@@ -148,9 +162,13 @@ function sampleOf(sent: readonly Sighting[], guest: RunningGuest, gateway: Ip, a
     one.destinationPort === flow.port && (one.source === ip || one.protocol === "arp");
   const replies = all.sightings.filter(isReply);
   const reply =
-    replies.find(({ kind, place }) => kind === "enter" && place.startsWith("ip ")) ?? replies[0];
+    drops.find(isReply) ??
+    replies.find(({ kind, place }) => kind === "enter" && place.startsWith("ip ")) ??
+    replies[0];
+  // A reply belongs to an earlier packet than the one that was dropped.
+  const replyId = stopped === undefined ? reply?.headers.id : undefined;
   const sightings = all.sightings.filter(
-    (one) => one.headers.id === (isReply(one) ? reply?.headers.id : headers.id),
+    (one) => one.headers.id === (isReply(one) ? replyId : headers.id),
   );
   return { flow: { ...flow, isWatched: true }, seen: { ...all, sightings } };
 }
