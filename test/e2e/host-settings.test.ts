@@ -95,6 +95,9 @@ test("DNS servers that VMs cannot use are named, and one that works is not", asy
   await lab.sh("iptables -I FORWARD -p udp --dport 53 -j DROP");
   expect(await detailsOf("guest dns")).toEqual([expect.stringContaining("--dport 53 -j DROP")]);
   await lab.sh("iptables -D FORWARD -p udp --dport 53 -j DROP");
+  // status warns while dns differs from pool.json.
+  await writeFile(config, `dns: [${GATEWAY}]`);
+  process.kill(node.broker.pid(), "SIGHUP");
 });
 
 test("a VM that the operator confines stays confined", async () => {
