@@ -4,6 +4,7 @@ import { type Lease, type OwnerKey, ownerKey } from "#core/ledger/lease.ts";
 import { type LedgerRecord, type RecordKey, recordKey } from "#core/ledger/record.ts";
 import { QUARANTINE_TIME } from "#core/limits.ts";
 import type { Millis } from "#core/time.ts";
+import { isFoundInNamespace } from "#core/ledger/vm.ts";
 
 export interface TakenCopy {
   /** The ledger as it is afterwards. */
@@ -83,6 +84,9 @@ function fateOf(
   if (owner !== undefined && known.has(ownerKey(owner))) return "over";
   if (present === undefined) return "back";
   if (present.state !== "leased" || owner?.kind === "found") return "over";
+  // A container's lease has no MAC as a rule, so the MAC of a pod that was found shows no other holder.
+  if (isFoundInNamespace(present) && owner?.kind === "container" && mac === undefined)
+    return "back";
   // An address that was only seen in use gets its holder's name back, unless somebody else was seen with it.
   return present.owner.kind === "found" && present.mac === mac ? "back" : "given away";
 }
