@@ -40,7 +40,11 @@ export const HOST_PROBLEMS = {
     advice: "correct the key, then run",
     run: "cocoon-net config check",
   },
-  "settings/changed": { what: "A changed setting is not in force", run: RESTART },
+  "settings/changed": {
+    what: "A changed setting is not in force",
+    advice: "restart the broker",
+    run: RESTART,
+  },
   "settings/needs": { what: IDLE, why: "it needs {other}", advice: "set {other}, or remove {key}" },
   "settings/unusable": { what: IDLE, advice: "remove {key}, then run", run: RELOAD },
   "settings/set-up": {
