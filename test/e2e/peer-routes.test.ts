@@ -73,7 +73,9 @@ test.each(oneOf(Object.entries(centralServers)))(
 
     await net.n1.exec(["ip", "route", "add", added, "via", ROUTER]);
     await expect.poll(routes).toEqual([toTwo]);
-    expect((await one.tryCocoonNet("status")).stdout).toContain(`no route to ${added} of node-2`);
+    await expect
+      .poll(async () => (await one.tryCocoonNet("status")).stdout)
+      .toContain(`Packets for ${added} of node-2 may not arrive`);
     await net.n1.exec(["ip", "route", "del", added, "via", ROUTER]);
     await expect.poll(routes).toEqual(both);
 

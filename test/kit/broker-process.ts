@@ -135,7 +135,8 @@ async function isReady(process: Running, socket: string, logs: () => string): Pr
   try {
     const { status, body } = await askSocket(socket, "GET", "/readyz");
     // A clone has started, and never becomes ready.
-    return status === 200 || JSON.stringify(body).includes("is a clone of node");
+    const isClone = JSON.stringify(body).includes("is a clone of node");
+    return status === 200 || (isClone && /\bserving\b/.test(logs()));
   } catch {
     // Not listening yet; the limit above ends the wait.
     return false;
