@@ -1,6 +1,6 @@
 // Debian 13 with a real systemd under QEMU, driven through a serial port. Its network cards end in a namespace of the test.
 
-import { globSync } from "node:fs";
+import { globSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { put } from "#packaging/tree.ts";
 import type { NetworkNamespace } from "#test/kit/namespaces.ts";
@@ -12,6 +12,10 @@ export const LIMIT_MS = 1_800_000;
 export const OUTSIDE = "192.0.2.1";
 /** A bridge in the test's namespace that leads to the machine's eth1. */
 export const GUEST_WIRE = "wire";
+
+/** The DNS server of the machine's network. It knows no name. */
+const RESOLVER =
+  "dnsmasq --keep-in-foreground --conf-file=/dev/null --pid-file= --user=root --no-resolv --no-hosts --address=/#/";
 
 const AGENT = `#!/bin/sh
 modprobe virtio_net
@@ -46,6 +50,8 @@ export async function copyDebianRoot(root: string): Promise<void> {
 
 export async function bootMachine(root: string, lab: NetworkNamespace) {
   const disk = `${root}.img`;
+  rmSync(join(root, "etc/resolv.conf"), { force: true });
+  put(join(root, "etc/resolv.conf"), `nameserver ${OUTSIDE}\n`, 0o644);
   await run(["mkfs.ext4", "-q", "-E", "lazy_itable_init=0", "-d", root, disk, "5G"], {
     limit: LIMIT_MS,
   });
@@ -53,6 +59,7 @@ export async function bootMachine(root: string, lab: NetworkNamespace) {
     input: `tuntap add card0 mode tap\naddress add ${OUTSIDE}/24 dev card0\nlink set card0 up
 link add ${GUEST_WIRE} up type bridge\ntuntap add card1 mode tap\nlink set card1 master ${GUEST_WIRE} up\n`,
   });
+  const resolver = lab.spawn(RESOLVER.split(" "));
   const options = [
     `qemu-system-x86_64 -accel tcg -m 2048 -display none -nodefaults -serial file:${root}.console -serial stdio`,
     `-drive if=none,id=disk,format=raw,cache=unsafe,file=${disk} -device nvme,drive=disk,serial=1`,
@@ -93,6 +100,9 @@ link add ${GUEST_WIRE} up type bridge\ntuntap add card1 mode tap\nlink set card1
       boots += 1;
       send("systemctl reboot");
     },
-    [Symbol.asyncDispose]: () => qemu[Symbol.asyncDispose](),
+    async [Symbol.asyncDispose]() {
+      await qemu[Symbol.asyncDispose]();
+      await resolver[Symbol.asyncDispose]();
+    },
   };
 }
