@@ -151,9 +151,8 @@ export function createArpHolders(options: ArpHoldersOptions): ArpHolders {
     ...keeper,
     setLink: (index) => void follow(index),
     async askFirst(signal) {
-      const unknown = [...ports].filter(([port]) => !isKnown(port));
-      // A checked port cannot send from a duplicate, so the others come first.
-      unknown.sort(([one], [other]) => Number(isChecked(one)) - Number(isChecked(other)));
+      // A checked port cannot send from a duplicate, so a VM that is still booting does not delay the start.
+      const unknown = [...ports].filter(([port]) => !isKnown(port) && !isChecked(port));
       const asked = unknown.slice(0, PORTS_AT_START);
       await Promise.all(asked.map(([port, state]) => ask(port, state, signal).catch(trouble)));
     },
