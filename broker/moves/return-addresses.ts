@@ -5,7 +5,7 @@ import { isSame } from "#core/cluster/move.ts";
 import { giveUpAddress, hostAddress } from "#core/holdings/changes.ts";
 import { type HeldBlock, type Holdings, hasAddress } from "#core/holdings/holdings.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
-import { MINUTE, type Millis, SECOND } from "#core/time.ts";
+import { type Millis, SECOND } from "#core/time.ts";
 import { type SeenAddress, seeAddress } from "#cluster/moves/move-view.ts";
 import { sendHome } from "#cluster/moves/send-home.ts";
 import { readBlock } from "#cluster/records.ts";
@@ -18,8 +18,6 @@ import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import type { MovePorts } from "./move-ports.ts";
 
 const PERIOD: Millis = 5 * SECOND;
-/** An operator may move a free address here for a VM that is yet to start. */
-const NEVER_USED: Millis = 10 * MINUTE;
 
 export interface ReturnOptions {
   readonly node: string;
@@ -28,8 +26,6 @@ export interface ReturnOptions {
   readonly owner: Pick<AddressOwner, "write" | "settle">;
   readonly ports: Pick<MovePorts, "isPresent" | "left">;
   readonly joined: () => Joined | undefined;
-  /** Never steps back. */
-  readonly now: () => Millis;
   readonly returned: (ip: Ip, home: string | undefined) => void;
   /** The leased addresses whose block has no node, after each look. */
   readonly homeless: (ips: readonly Ip[]) => void;
@@ -41,9 +37,9 @@ export interface Returns extends Keeper {
 }
 
 export function returnUnused(options: ReturnOptions): Returns {
-  const { node, ledger, owner, ports, now } = options;
-  /** When each hosted address may go, if it is unused then. */
-  let due = new Map<Ip, Millis>();
+  const { node, ledger, owner, ports } = options;
+  /** Hosted addresses that have had a lease here. The others stay: an operator may move one for a VM that is yet to start. */
+  let used = new Set<Ip>();
   /** Addresses that have left pool.json, and that the store may still give to this node. */
   const leaving = new Map<Ip, string | undefined>();
   const isLeased = (ip: Ip): boolean => ledger.lease(ip)?.state === "leased";
@@ -52,7 +48,7 @@ export function returnUnused(options: ReturnOptions): Returns {
   function isUnused(ip: Ip, home: string | undefined): boolean {
     if ((ledger.reservations.at(ip) ?? ledger.offer(ip)) !== undefined) return false;
     const lease = ledger.lease(ip);
-    if (lease === undefined) return home === undefined || now() >= (due.get(ip) ?? Infinity);
+    if (lease === undefined) return home === undefined || used.has(ip);
     if (home !== undefined || lease.state !== "cooling" || lease.sticky !== undefined) return false;
     return lease.mac === undefined || !ports.isPresent(lease.mac);
   }
@@ -100,8 +96,8 @@ export function returnUnused(options: ReturnOptions): Returns {
     const joined = options.joined();
     if (joined === undefined) return;
     const hosted = options.holdings().further.filter(({ state }) => state === "hosted");
-    const dueAt = (ip: Ip): Millis => (isLeased(ip) ? 0 : (due.get(ip) ?? now() + NEVER_USED));
-    due = new Map(hosted.flatMap(({ ips = [] }) => ips.map((ip) => [ip, dueAt(ip)])));
+    const hostedIps = hosted.flatMap(({ ips = [] }) => ips);
+    used = new Set(hostedIps.filter((ip) => isLeased(ip) || used.has(ip)));
     const homeless: Ip[] = [];
     for (const block of hosted) {
       const home = await homeOf(joined, block);
@@ -122,7 +118,7 @@ export function returnUnused(options: ReturnOptions): Returns {
     trouble: () => undefined,
     look,
   });
-  return { ...keeper, note: (ip) => void (isLeased(ip) && due.set(ip, 0)) };
+  return { ...keeper, note: (ip) => void (isLeased(ip) && used.add(ip)) };
 }
 
 /** The node of the block around the hosted addresses. The last key around an address is its own. */

@@ -199,7 +199,6 @@ function returnsOf(host: MovingNode, { joined }: Parts): Returns {
     joined,
     ledger: host.services.ledger,
     holdings: () => holdingsOf(host.served.recorded),
-    now: () => performance.now(),
     returned: (ip, home) =>
       home === undefined
         ? telemetry.log.info(`${ip} is unused and its block has no node, so it is free again`)
