@@ -115,11 +115,10 @@ test("each command that a trace prints works", async () => {
   await followRemedy(node, "path/link-down", { from });
   await lab.sh("ip link set $PORT nomaster");
   await followRemedy(node, "path/off-bridge", { from });
-  await lab.sh(
-    "bridge link set dev $PORT locked on learning off; bridge fdb del $MAC dev $PORT master || true",
-  );
+  // Learning stays on. For a port that does not learn, the broker adds a forwarding entry, which passes the lock.
+  await lab.sh("bridge link set dev $PORT locked on; bridge fdb del $MAC dev $PORT master || true");
   await followRemedy(node, "path/port-locked", { from });
-  await lab.sh("bridge link set dev $PORT learning on; iptables -I FORWARD -s $IP -j DROP");
+  await lab.sh("iptables -I FORWARD -s $IP -j DROP");
   await followRemedy(node, "path/rule", { from, shows: `ip saddr ${lab.vm.ip}` });
   await lab.sh("iptables -D FORWARD -s $IP -j DROP");
 });
