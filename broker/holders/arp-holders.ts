@@ -152,7 +152,8 @@ export function createArpHolders(options: ArpHoldersOptions): ArpHolders {
     setLink: (index) => void follow(index),
     async askFirst(signal) {
       // A checked port cannot send from a duplicate, so a VM that is still booting does not delay the start.
-      const unknown = [...ports].filter(([port]) => !isKnown(port) && !isChecked(port));
+      const canWait = (port: number): boolean => isChecked(port) && links.get(port)?.kind === "tun";
+      const unknown = [...ports].filter(([port]) => !isKnown(port) && !canWait(port));
       const asked = unknown.slice(0, PORTS_AT_START);
       await Promise.all(asked.map(([port, state]) => ask(port, state, signal).catch(trouble)));
     },
