@@ -1,7 +1,7 @@
 // Finds out by ICMP whether the network delivers the blocks that are not routed straight to their node.
 
 import type { Ip } from "#core/address/address.ts";
-import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
+import { type Prefix, containsIp, formatPrefix } from "#core/address/prefix.ts";
 import type { IndirectBlock } from "#core/cluster/peer-routes.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 
@@ -70,9 +70,13 @@ export function createRouteProbes(send: SendEchoes): RouteProbes {
 
   /** A failed return is tried again from the same block. Otherwise this node's blocks take turns. */
   function ownFor(target: IndirectBlock, place: number): OwnBlock | undefined {
+    // A node that serves an address of a block has that block's gateway too, and would answer itself.
+    const usable = ownBlocks.filter(
+      ({ block }) => !target.moved.some((ip) => containsIp(block, ip)),
+    );
     const failed = last(target)?.outcome === "no-return" ? last(target)?.own?.gateway : undefined;
-    const again = ownBlocks.find(({ gateway }) => gateway === failed);
-    return again ?? ownBlocks[(round + place) % ownBlocks.length];
+    const again = usable.find(({ gateway }) => gateway === failed);
+    return again ?? usable[(round + place) % usable.length];
   }
 
   function note(probed: Probed): void {
@@ -108,7 +112,7 @@ export function createRouteProbes(send: SendEchoes): RouteProbes {
         ({ target, outcome }) => outcome === "works" && isConfirmed(target),
       );
       for (const result of results) if (targets.has(keyOf(result.target))) note(result);
-      // Somebody has added routes, so older failures are out of date. Those blocks are probed next.
+      // The router has new routes, so older failures are out of date. Those blocks are probed next.
       for (const [key, one] of known)
         if (isMended && one.failures > 0 && one.round < round) known.delete(key);
       return isMended || due.some(isFailing) ? WHILE_FAILING : WHILE_WORKING;

@@ -90,6 +90,8 @@ export interface IndirectBlock {
   readonly probe: Ip;
   /** Another owner's route leads elsewhere than to the node. */
   readonly isDiverted: boolean;
+  /** The addresses that have moved to the node. */
+  readonly moved: readonly Ip[];
 }
 
 export interface RoutePlan {
@@ -127,6 +129,9 @@ export function planPeerRoutes(
   const indirect: IndirectBlock[] = [];
   const nics = new Set<string>();
   const local = new Set([...(host.gateways ?? []), ...own.filter(isSingle).map(prefixAddress)]);
+  const movedTo = new Map(
+    list.peers.map(({ node, blocks }) => [node, blocks.filter(isSingle).map(prefixAddress)]),
+  );
   /** A block is routed the way its node is reached. Another owner's route stays. */
   function route(node: string, address: Ip, block: Prefix): void {
     const text = formatPrefix(block);
@@ -148,6 +153,7 @@ export function planPeerRoutes(
         source: path.source,
         probe: probeIn(block, local),
         isDiverted: via !== path.via,
+        moved: movedTo.get(node) ?? [],
       });
   }
   for (const claim of claims) {

@@ -1,14 +1,14 @@
 // The choice and the verdicts of the probes, against a model of a routed network.
 
 import { expect, test } from "vitest";
-import { ip } from "#core/address/address.ts";
-import { parsePrefix } from "#core/address/prefix.ts";
+import { type Ip, ip } from "#core/address/address.ts";
+import { containsIp, parsePrefix } from "#core/address/prefix.ts";
 import { type Echo, createRouteProbes } from "#broker/peers/route-probes.ts";
 
 const own = { block: parsePrefix("10.99.0.0/24")!, gateway: ip("10.99.0.1") };
 
 /** Two routers lie between the nodes. No gateway answers, so only the TTL proves a route. */
-function network(size: number) {
+function network(size: number, moved: Ip[] = []) {
   const targets = Array.from({ length: size }, (_, n) => {
     const part = `${n >> 8}.${n & 255}`;
     return {
@@ -18,6 +18,7 @@ function network(size: number) {
       probe: ip(`10.${part}.1`),
       source: undefined,
       isDiverted: false,
+      moved,
     };
   });
   const state = { routed: (_node: string) => true, returns: true, isUp: true, packets: 0 };
@@ -25,6 +26,7 @@ function network(size: number) {
     state.packets += 1;
     const target = targets.find(({ address, probe }) => address === to || probe === to)!;
     if (!state.isUp || (from !== undefined && !state.returns)) return undefined;
+    if (from === own.gateway && moved.some((one) => containsIp(own.block, one))) return undefined;
     if (to === target.address) return { isReply: true, from: to, ttl: 62 };
     if (ttl !== 3) return undefined;
     return {
@@ -60,6 +62,13 @@ test("a missing way back is told apart, and a node that stops answering is no mi
   expect(await after(1)).toEqual([]);
   state.isUp = false;
   expect(await after(3)).toEqual([]);
+});
+
+test("a node that shares our gateway for a moved address is no missing way back", async () => {
+  expect(await network(1, [ip("10.99.0.7")]).after(3)).toEqual([]);
+  const { state, after } = network(1, [ip("10.98.0.7")]);
+  state.returns = false;
+  expect(await after(2)).toEqual(["n0 no-return"]);
 });
 
 test("with 1,000 peers a round stays small, and the findings still come and go at once", async () => {

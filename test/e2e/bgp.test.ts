@@ -57,9 +57,7 @@ test("the router learns blocks and moved addresses, so a migrated VM outlives it
   await expectAllPaths(guests, "after the migration");
   await learns([...blocks, `${vm.end.address} via ${nodeAddress(other)}`]);
   for (const node of nodes)
-    await waitFor(async () => (await statusOf(node)).problems.length === 0, {
-      what: `no problems on ${node.name}`,
-    });
+    await expect.poll(async () => (await statusOf(node)).problems).toEqual([]);
   await home.plug("down");
   expect(await sh(site, `ping -c 1 -w 30 ${vm.end.address}`)).toContain(" 1 received");
 
