@@ -38,7 +38,7 @@ export async function runDaemon(
     opened.defer(() => handOver(host));
     started.resolve(host);
     signal.removeEventListener("abort", leaveSoon);
-    await serve(node, signal);
+    await serve(host, node);
   } catch (thrown) {
     if (signal.aborted && thrown === signal.reason) return;
     throw toBrokerError(thrown);

@@ -43,7 +43,16 @@ export interface GuardsOptions extends RuleSources {
 
 type RequestHandler = (datagram: Uint8Array, source: Ip) => void;
 
-export interface Guards extends Task, Presence {
+/** What the task needs of the parts that are built on the guards. */
+interface LeaseSide {
+  /** Gets the source of each frame that was dropped for its address. */
+  readonly leaseStatic: LeaseStatic;
+  readonly readSite?: PortProblems["readSite"];
+}
+
+export interface Guards extends Presence {
+  /** Follows the ports and repairs the tables. */
+  task(leases: LeaseSide): Task;
   readonly ports: PortGuards;
   readonly problems: PortProblems;
   readonly grants: Grants;
@@ -56,8 +65,6 @@ export interface Guards extends Task, Presence {
   readonly findPort: FindPort;
   /** The handler gets the DHCP requests that the source check dropped because of outdated facts. */
   receive(handler: RequestHandler): void;
-  /** The handler gets the source of each frame that was dropped for its address. */
-  onUnleased(handler: LeaseStatic): void;
   /** Whether such frames are reported. */
   reportsSources(): boolean;
   /** Name of the port that has the MAC, last had it, or last refused it. */
@@ -189,7 +196,6 @@ export function createGuards(options: GuardsOptions): Guards {
   }
 
   return {
-    name: "guest security",
     ports,
     problems,
     grants,
@@ -234,7 +240,6 @@ export function createGuards(options: GuardsOptions): Guards {
       return kernel.learnedPort(mac) ?? "unknown";
     },
     receive: (given) => void (handler = given),
-    onUnleased: (given) => void (leaseStatic = given),
     reportsSources: () => checksSources() && kernel.logs !== undefined,
     portOf,
     seenOn: (mac) => nameOf(table.presentOn(mac) ?? kernel.learnedPort(mac) ?? 0),
@@ -265,11 +270,15 @@ export function createGuards(options: GuardsOptions): Guards {
     },
     ranJustBefore: () => ranBefore,
     touch: () => upkeep.touch(),
-    async run(signal) {
-      await runTasks([watch, upkeep], signal);
-      markAlive();
-      ports.sync();
-      await bridge.saveMacs().catch(trouble);
-    },
+    task: (leases) => ({
+      name: "guest security",
+      async run(signal) {
+        ({ leaseStatic, readSite: problems.readSite } = leases);
+        await runTasks([watch, upkeep], signal);
+        markAlive();
+        ports.sync();
+        await bridge.saveMacs().catch(trouble);
+      },
+    }),
   };
 }

@@ -21,6 +21,7 @@ import { SECOND } from "#core/time.ts";
 import type { Bridge } from "#broker/bridge/bridge.ts";
 import type { CocoonList } from "#broker/cocoon/list.ts";
 import type { Guards } from "#broker/guards/guards.ts";
+import type { LeaseStatic } from "#broker/guards/logged-frames.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import type { ArpAnswer, PortKernel } from "#broker/node/port-kernel.ts";
 import type { Gate } from "./gate.ts";
@@ -46,8 +47,12 @@ export interface StaticAddressesOptions {
   readonly trouble: (error: Error) => void;
 }
 
+export interface StaticAddresses extends Keeper {
+  readonly lease: LeaseStatic;
+}
+
 /** The source check reports the VM's first frame. Where it cannot, the task asks by ARP for the addresses that VMs may use. */
-export function createStaticAddresses(options: StaticAddressesOptions): Keeper {
+export function createStaticAddresses(options: StaticAddressesOptions): StaticAddresses {
   const { leasing, pool, bridge, guards, cocoon, gate, kernel, gatewayOf, trouble } = options;
   const { ledger } = leasing;
   /** By `MAC IP`. A port reports at most 32 frames at once. */
@@ -170,8 +175,7 @@ export function createStaticAddresses(options: StaticAddressesOptions): Keeper {
     ledger.holders.add(ip, holder);
   }
 
-  guards.onUnleased(leaseOnce);
-  return createKeeper({
+  const keeper = createKeeper({
     name: "static addresses",
     period: PERIOD,
     trouble,
@@ -213,4 +217,5 @@ export function createStaticAddresses(options: StaticAddressesOptions): Keeper {
       await Promise.all(pending.values());
     },
   });
+  return { ...keeper, lease: leaseOnce };
 }

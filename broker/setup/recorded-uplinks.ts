@@ -46,7 +46,7 @@ export interface UplinksInput {
   readonly now: () => Millis;
   readonly health: Health;
   readonly telemetry: Telemetry;
-  readonly services: { readonly trouble: ReportTrouble };
+  readonly trouble: ReportTrouble;
 }
 
 /** `undefined` on a node without a cloud: there is nothing of the kind to keep. */
@@ -82,7 +82,7 @@ export function createUplinks(input: UplinksInput): Keeper | undefined {
       health.warn("uplinks", () => (current().length > 0 ? message : undefined));
       telemetry.log.warn({ item }, message);
     },
-    trouble: input.services.trouble,
+    trouble: input.trouble,
   });
 }
 

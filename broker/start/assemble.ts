@@ -73,7 +73,7 @@ export interface Services {
 }
 
 export function createServices(options: ServicesOptions): Services {
-  const { config, telemetry, health, kernel, routes, clock } = options;
+  const { config, pool, telemetry, health, kernel, store, routes, mirror, clock } = options;
   const now = (): number => clock.now();
   const disagreed: (() => void)[] = [];
   const committed: CommitListener[] = [];
@@ -99,8 +99,10 @@ export function createServices(options: ServicesOptions): Services {
   const ledger = new Ledger(options.admission.onAddress);
   const cocoon = new CocoonList(options.cocoonClient);
   const bridge = new Bridge({
-    ...options,
     name: config.bridge,
+    pool,
+    namespaces: options.namespaces,
+    macFile: options.macFile,
     limit: config.dhcpLeasesPerPort,
     macCheck: config.guestMacCheck,
     links: kernel.links,
@@ -108,20 +110,32 @@ export function createServices(options: ServicesOptions): Services {
     cocoon,
     now,
   });
-  const guardTrouble = (error: Error): void => trouble({ kind: "guest-mac-check" }, error);
-  const guards = createGuards({ ...options, bridge, now, trouble: guardTrouble });
+  const guards = createGuards({
+    config,
+    bridge,
+    kernel,
+    nft: options.nft,
+    blocks: options.blocks,
+    metadataServer: options.metadataServer,
+    health,
+    telemetry,
+    now,
+    trouble: (error) => trouble({ kind: "guest-mac-check" }, error),
+  });
   const staleFlows = new StaleFlows({
-    ...options,
     ledger,
+    pool,
+    deleteFlows: options.deleteFlows,
     strangers: () => routes.strangers(),
     now,
     trouble,
   });
-  const plain = createEffects({ ...options, guards });
+  const plain = createEffects({ store, routes, mirror, guards });
   const effects = options.decorate?.(plain) ?? plain;
   const leasing = new Leasing({
-    ...options,
     ledger,
+    clock,
+    bootId: options.bootId,
     effects,
     trouble,
     emit: (event) =>
@@ -139,10 +153,11 @@ export function createServices(options: ServicesOptions): Services {
     },
   });
   const commits = createCommitWatch({ leasing, health, log: telemetry.log });
-  const mirroring = createMirroring({ ...options, leasing, effects, trouble });
+  const mirroring = createMirroring({ leasing, effects, mirror, trouble });
   let spoolDepth = 0;
   const spooler = createSpooler({
-    ...options,
+    spool: options.spool,
+    signal: options.signal,
     effects,
     trouble,
     release: (body) => applySpooled({ detach: (request) => detach(leasing, request) }, body),
@@ -174,16 +189,15 @@ export interface Allocators {
 
 /** These give out addresses. They come last, because a cluster supplies their gate only after the ledger's recovery. */
 export function createAllocators(
-  options: ServicesOptions,
-  services: Services,
+  { pool, telemetry, health, routes, bootId, readText }: ServicesOptions,
+  { leasing, bridge, guards, cocoon }: Services,
   gate: Gate,
   findHolders?: () => void,
 ): Allocators {
-  const { pool, telemetry, health, routes } = options;
   const emit = telemetry.record.bind(telemetry);
-  const vms = new Vms({ ...services, pool, gate, emit, findHolders });
+  const vms = new Vms({ leasing, bridge, guards, cocoon, pool, gate, emit, findHolders });
   const containers = createContainers({
-    ...services,
+    leasing,
     vms,
     gate,
     findHolders,
@@ -195,5 +209,5 @@ export function createAllocators(
     unfit: () => health.unfit,
     closed: () => gate.verdict().why,
   };
-  return { vms, containers, cni: createCni({ ...options, leasing: containers, node }) };
+  return { vms, containers, cni: createCni({ leasing: containers, node, bootId, readText }) };
 }

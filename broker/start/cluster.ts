@@ -12,7 +12,6 @@ import type { PeerRoutes } from "#broker/peers/peer-routes.ts";
 import type { Task } from "#broker/task.ts";
 import type { ClusterNode, ClusterPart } from "./member.ts";
 import { movePorts } from "./move-ports.ts";
-import type { Network } from "./network.ts";
 import type { Host } from "./open.ts";
 import { siteOf } from "./vm-records.ts";
 
@@ -23,14 +22,13 @@ export interface Cluster {
 
 export async function wireCluster(
   host: Host,
-  network: Network,
+  peerRoutes: PeerRoutes,
   owner: AddressOwner,
   problems: () => Promise<readonly Problem[]>,
 ): Promise<Cluster> {
   const { config, recorded, served, pool, admission, services, clock, bootId, health, telemetry } =
     host;
   const { store } = config;
-  const { peerRoutes } = network;
   const isLocal = !isCloud(recorded.platform);
   if (store === undefined && config.kubernetes && isLocal) {
     const { wireKubernetes } = await import("./kubernetes.ts");
@@ -54,7 +52,7 @@ export async function wireCluster(
       telemetry,
       problems,
       ports: movePorts(services, host.kernel),
-      site: siteOf({ ...host, ...network }, undefined),
+      site: siteOf(host, peerRoutes, undefined),
       ...(isLocal && linkOf(host, peerRoutes)),
     },
     store,

@@ -194,7 +194,8 @@ function returnsOf(host: MovingNode, { joined }: Parts): Returns {
   const { config, health, telemetry } = host;
   const { nodeName: node } = host.recorded;
   return returnUnused({
-    ...host,
+    owner: host.owner,
+    ports: host.ports,
     node,
     joined,
     ledger: host.services.ledger,

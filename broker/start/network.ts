@@ -68,7 +68,16 @@ export async function setUpNetwork(host: Host): Promise<Network> {
     applied = sourceCidrs().join();
     keeper.touch();
   });
-  const uplinks = createUplinks({ ...host, now, port: openUplinkRoutes(netlink), nics });
+  const uplinks = createUplinks({
+    served,
+    config,
+    port: openUplinkRoutes(netlink),
+    nics,
+    now,
+    health,
+    telemetry,
+    trouble: services.trouble,
+  });
   served.onChange(() => {
     for (const task of [keeper, uplinks, services.guards]) task?.touch();
   });

@@ -135,8 +135,12 @@ export async function open(
   const services: Services = createServices(parts);
   const history = opened.use(
     openHistory({
-      ...parts,
-      ...services,
+      config,
+      clock,
+      pool: addresses.pool,
+      ledger: services.ledger,
+      onCommit: services.onCommit,
+      telemetry,
       portOf: services.guards.portOf,
       stateOf: (lease) => services.bridge.stateOf(lease),
     }),

@@ -5,8 +5,15 @@ import type { Host } from "./open.ts";
 
 export async function recover(host: Host): Promise<void> {
   const { services, config, telemetry, notifier } = host;
+  const { store, mirror, goLeases, evidence, pool, clock, health } = host;
   await recoverLeases(services, {
-    ...host,
+    store,
+    mirror,
+    goLeases,
+    evidence,
+    pool,
+    clock,
+    health,
     leaseSeconds: config.dhcpLeaseSeconds,
     log: telemetry.log,
     tell: (status) => notifier.status(status),

@@ -15,7 +15,15 @@ import type { Dhcp } from "./dhcp.ts";
 import type { Network } from "./network.ts";
 import type { Host } from "./open.ts";
 
-type ServingNode = Host & Network & { readonly cluster: Cluster; readonly dhcp: Dhcp };
+interface Reporting {
+  readonly network: Pick<Network, "poolFile">;
+  readonly cluster: Cluster;
+  readonly dhcp: Dhcp;
+  readonly problems: () => Promise<Problem[]>;
+}
+
+export const enlargeOf = ({ served, config }: Host): ReturnType<typeof howToEnlarge> =>
+  howToEnlarge(served.recorded, config.store !== undefined, config.kubernetes);
 
 export function problemsOf(
   node: Host,
@@ -34,11 +42,7 @@ export function problemsOf(
       health,
       pool: poolView(ledger, node.pool),
       forecast: history.forecast(),
-      enlarge: howToEnlarge(
-        served.recorded,
-        node.config.store !== undefined,
-        node.config.kubernetes,
-      ),
+      enlarge: enlargeOf(node),
       isGrowing: provisioningOf(served.recorded)?.growing === true,
       cluster: cluster(),
       refused: [
@@ -57,18 +61,13 @@ async function diskOf(folder: string): Promise<ProblemSources["disk"]> {
   return found?.blocks ? { folder, freeBytes: found.bavail * found.bsize } : undefined;
 }
 
-export const gaugesOf = ({
-  since,
-  clock,
-  services,
-  pool,
-  dhcp,
-  health,
-  ...node
-}: ServingNode): ReturnType<typeof observe> =>
+export const gaugesOf = (
+  { since, clock, services, served, pool, health }: Host,
+  { dhcp, cluster }: Reporting,
+): ReturnType<typeof observe> =>
   observe({
     since: since + clock.ahead(),
-    isGrowing: provisioningOf(node.served.recorded)?.growing === true,
+    isGrowing: provisioningOf(served.recorded)?.growing === true,
     ledger: services.ledger,
     pool: poolView(services.ledger, pool),
     dhcp: dhcp.server.counters,
@@ -76,25 +75,25 @@ export const gaugesOf = ({
     serving: health.unfit === undefined,
     warnings: health.warned(),
     rogueServers: dhcp.rogues.servers().length,
-    cluster: node.cluster.membership?.view(),
+    cluster: cluster.membership?.view(),
   });
 
 export async function reportOf(
-  node: ServingNode,
-  problems: () => Promise<Problem[]>,
+  host: Host,
+  node: Reporting,
 ): Promise<Omit<StatusAnswer, "serving" | "notServing" | "pool" | "pools">> {
-  const { config, poolFile, bootId, since, clock, health, services } = node;
-  const changed = (await node.served.differences()).map((text) => `${config.poolFile}: ${text}`);
+  const { config, served, history, bootId, since, clock, health, services } = host;
+  const changed = (await served.differences()).map((text) => `${config.poolFile}: ${text}`);
   const { setup, warnings } = health.view();
   const cluster = node.cluster.membership?.view();
   return {
-    ...identityOf(poolFile, config, bootId),
+    ...identityOf(node.network.poolFile, config, bootId),
     since: since + clock.ahead(),
     setup,
     warnings: [...warnings, ...changed],
-    problems: await problems(),
-    forecast: node.history.forecast(),
-    enlarge: howToEnlarge(node.served.recorded, config.store !== undefined, config.kubernetes).next,
+    problems: await node.problems(),
+    forecast: history.forecast(),
+    enlarge: enlargeOf(host).next,
     rogueServers: [...node.dhcp.rogues.servers()],
     ...(cluster === undefined ? {} : { cluster }),
     ledger: {

@@ -3,15 +3,12 @@
 import { dirname, join } from "node:path";
 import { decideReleaseMac } from "#core/decide/vm-leases.ts";
 import { type BrokerError, toBrokerError } from "#core/errors.ts";
-import type { Lease } from "#core/ledger/lease.ts";
 import { problemOf } from "#core/problems/table.ts";
-import type { Problem } from "#api/problems.ts";
 import { createApiHandlers } from "#broker/api-handlers.ts";
 import { type MetricsListener, startMetricsListener } from "#broker/api/metrics-listener.ts";
 import { createReservationHandlers } from "#broker/api/reservation-handlers.ts";
 import { startApiServer } from "#broker/api/server.ts";
 import { poolView } from "#broker/api/views.ts";
-import { howToEnlarge } from "#broker/addresses/new-block.ts";
 import { openControlSocket } from "#broker/cocoon/control-socket.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import { usageOf } from "#broker/reconcile/usage.ts";
@@ -21,24 +18,25 @@ import { whileItLasts } from "#broker/problems.ts";
 import { withClusterNames } from "#broker/moves/cluster-reservations.ts";
 import { parseListen } from "#config/value-kinds.ts";
 import { webListenerOf } from "#config/web-settings.ts";
-import { gaugesOf, reportOf } from "./reports.ts";
+import type { Host } from "./open.ts";
+import { enlargeOf, gaugesOf, reportOf } from "./reports.ts";
 import { type ReadyNode, watchKernel } from "./set-up.ts";
 
 /** Resolves when the signal has aborted and every task has ended; rejects when one fails. */
-export async function serve(node: ReadyNode, signal: AbortSignal): Promise<void> {
-  const { config, health, telemetry, notifier, problems } = node;
+export async function serve(host: Host, node: ReadyNode): Promise<void> {
+  const { config, health, telemetry, notifier, history, signal } = host;
   const { metrics, log } = telemetry;
   await using listeners = new AsyncDisposableStack();
   const onError = (error: BrokerError) => log.error({ code: error.code }, error.message);
-  const handlers = handlersOf(node, problems);
-  registerProblems(metrics.registry, problems, () => node.history.forecast());
-  metrics.observe(() => gaugesOf(node));
+  const handlers = handlersOf(host, node);
+  registerProblems(metrics.registry, node.problems, () => history.forecast());
+  metrics.observe(() => gaugesOf(host, node));
   listeners.use(await startApiServer({ path: config.socket, handlers, onError }));
-  listeners.use(await listenForCocoon(node));
-  listeners.use(watchKernel(node));
-  const metricsDoor = listeners.use(createMetricsDoor(node));
+  listeners.use(await listenForCocoon(host, node));
+  listeners.use(watchKernel(host, node));
+  const metricsDoor = listeners.use(createMetricsDoor(host));
   await metricsDoor.begin(signal);
-  const page = listeners.use(await pageOf(node, problems));
+  const page = listeners.use(await pageOf(host, node));
   await page?.begin(signal);
   health.notServing = undefined;
   const listening = [metricsDoor, ...(page ? [page] : [])];
@@ -49,60 +47,66 @@ export async function serve(node: ReadyNode, signal: AbortSignal): Promise<void>
   };
   if (signal.aborted) stopping();
   else signal.addEventListener("abort", stopping, { once: true });
-  await runTasks([...node.tasks, node.history, announcement(node), ...listening], signal);
+  await runTasks([...node.tasks, history, announcement(host, node), ...listening], signal);
 }
 
 /** Runtimes call as soon as they find the conflist. Writing it runs the CNI plugins, so DHCP does not wait for it. */
-const announcement = (node: ReadyNode): Task => ({
-  name: node.conflists.name,
+const announcement = (host: Host, { conflists, network }: ReadyNode): Task => ({
+  name: conflists.name,
   async run(signal) {
-    const { config, poolFile, services, notifier } = node;
-    const { log } = node.telemetry;
-    await node.conflists.begin(signal);
-    node.health.announced = true;
-    const { subnet } = poolFile;
+    const { config, pool, services, notifier, health } = host;
+    const { log } = host.telemetry;
+    await conflists.begin(signal);
+    health.announced = true;
+    const { subnet } = network.poolFile;
     const { bridge, guestIsolation, guestMacCheck } = config;
     notifier.ready(`serving ${subnet} on ${bridge}`);
     notifier.startWatchdog(() => services.leasing.healthy());
     log.info({ guestIsolation, guestMacCheck }, "VM isolation and MAC check settings");
-    log.info({ subnet, bridge, leases: poolView(services.ledger, node.pool).leased }, "serving");
-    await node.conflists.run(signal);
+    log.info({ subnet, bridge, leases: poolView(services.ledger, pool).leased }, "serving");
+    await conflists.run(signal);
   },
 });
 
-function handlersOf(
-  node: ReadyNode,
-  problems: () => Promise<Problem[]>,
-): Parameters<typeof startApiServer>[0]["handlers"] {
-  const { services, cluster, blockChanges, routes } = node;
-  const { leasing, guards, cocoon } = services;
-  const parts = { ...node, ...services };
-  const findings = { ...parts, moment: () => leasing.moment(), portOf: guards.seenOn };
+function handlersOf(host: Host, node: ReadyNode): Parameters<typeof startApiServer>[0]["handlers"] {
+  const { served, history, routes, pool, clock, evidence, telemetry, health } = host;
+  const { blockChanges, whoHas, site } = node;
+  const { vms, cni } = node.allocators;
+  const { ledger, leasing, effects, bridge, guards, cocoon, trouble } = host.services;
+  const moment = () => leasing.moment();
+  const hasVmNames = () => cocoon.isAvailable;
   return {
     addBlock: blockChanges.add,
     removeBlock: blockChanges.remove,
-    settings: () => [...node.served.settings()],
-    history: (query) => node.history.query(query),
+    settings: () => [...served.settings()],
+    history: (query) => history.query(query),
     ...createApiHandlers({
-      ...parts,
+      leasing,
+      effects,
+      cni,
+      pool,
+      clock,
+      telemetry,
+      health,
       reservations: withClusterNames(
-        createReservationHandlers({ ...parts, hasVmNames: () => cocoon.isAvailable }),
-        cluster.membership?.moving.reservations,
+        createReservationHandlers({ leasing, effects, bridge, pool, vms, site, hasVmNames }),
+        node.cluster.membership?.moving.reservations,
       ),
       fsck: node.repair.fsck,
       portOf: guards.portOf,
-      stateOf: (lease) => services.bridge.stateOf(lease),
-      usageOf: (lease) => usageOf(findings, lease),
+      stateOf: (lease) => bridge.stateOf(lease),
+      usageOf: (lease) =>
+        usageOf({ ledger, evidence, whoHas, moment, portOf: guards.seenOn, trouble }, lease),
       routeStands: (ip) => routes.stands(ip),
-      report: () => reportOf(node, problems),
+      report: () => reportOf(host, node),
     }),
   };
 }
 
 /** A configured path must work. The default path only warns, because two brokers may have their sockets in one folder. */
-async function listenForCocoon(node: ReadyNode): Promise<AsyncDisposable | undefined> {
-  const { config, services, vms, health } = node;
-  const { log } = node.telemetry;
+async function listenForCocoon(host: Host, node: ReadyNode): Promise<AsyncDisposable | undefined> {
+  const { config, services, health } = host;
+  const { log } = host.telemetry;
   if (config.controlSocket === "") return undefined;
   try {
     return await openControlSocket({
@@ -111,7 +115,7 @@ async function listenForCocoon(node: ReadyNode): Promise<AsyncDisposable | undef
         await services.leasing.submit("FORGET", (ledger, moment) =>
           decideReleaseMac(ledger, mac, moment, "vm-deleted"),
         );
-        vms.dropOffer(mac);
+        node.allocators.vms.dropOffer(mac);
         await services.effects.reply(["FORGET"], reply);
       },
       onError: ({ message }) => log.error(`control socket: ${message}`),
@@ -135,7 +139,7 @@ function createMetricsDoor({
   services,
   telemetry,
   health,
-}: ReadyNode): Keeper & AsyncDisposable {
+}: Host): Keeper & AsyncDisposable {
   const { metrics, log } = telemetry;
   let listener: MetricsListener | undefined;
   let openAt = "";
@@ -170,27 +174,26 @@ function createMetricsDoor({
 
 /** A node without a page does not load its code. */
 async function pageOf(
-  node: ReadyNode,
-  problems: () => Promise<Problem[]>,
+  host: Host,
+  { network, problems }: ReadyNode,
 ): Promise<(Keeper & AsyncDisposable) | undefined> {
-  const listener = webListenerOf(node.config);
+  const listener = webListenerOf(host.config);
   if (listener === undefined) return undefined;
   const { createPageTask } = await import("#broker/web/page-task.ts");
-  const { pool, clock, history, poolFile, telemetry } = node;
-  const { ledger, onCommit, trouble } = node.services;
-  const source = {
-    name: poolFile.nodeName,
+  const { pool, clock, history, telemetry } = host;
+  const { ledger, bridge, guards, onCommit, trouble } = host.services;
+  return createPageTask(listener, {
+    name: network.poolFile.nodeName,
     pool,
     ledger,
     clock,
     history,
-    portOf: node.services.guards.portOf,
-    stateOf: (lease: Lease) => node.services.bridge.stateOf(lease),
+    portOf: guards.portOf,
+    stateOf: (lease) => bridge.stateOf(lease),
     problems,
-    enlarge: () =>
-      howToEnlarge(node.served.recorded, node.config.store !== undefined, node.config.kubernetes)
-        .next,
+    enlarge: () => enlargeOf(host).next,
     onCommit,
-  };
-  return createPageTask(listener, { ...source, trouble, log: telemetry.log });
+    trouble,
+    log: telemetry.log,
+  });
 }

@@ -21,7 +21,7 @@ import { type Network, setUpNetwork } from "./network.ts";
 import type { Host } from "./open.ts";
 import { type Repair, wireRepair } from "./repair.ts";
 import { problemsOf } from "./reports.ts";
-import { followVmRecords, siteOf } from "./vm-records.ts";
+import { followVmRecords, leaseStatics, siteOf } from "./vm-records.ts";
 import { problemOf } from "#core/problems/table.ts";
 import type { Problem } from "#api/problems.ts";
 
@@ -29,7 +29,9 @@ import type { Problem } from "#api/problems.ts";
 const UPLINKS = ["link", "route", "rule"] as const;
 
 /** A node that is set up. */
-export interface ReadyNode extends Host, Network, Allocators {
+export interface ReadyNode {
+  readonly network: Network;
+  readonly allocators: Allocators;
   readonly repair: Repair;
   readonly cluster: Cluster;
   readonly blockChanges: Blocks;
@@ -54,7 +56,7 @@ export async function setUp(host: Host): Promise<ReadyNode> {
   });
   const owner = ownAddresses(host, network);
   const problems = problemsOf(host, () => membership?.view());
-  const cluster: Cluster = await wireCluster(host, network, owner, problems);
+  const cluster: Cluster = await wireCluster(host, network.peerRoutes, owner, problems);
   const { membership } = cluster;
   const blockChanges = wireBlocks(host, owner, membership);
   const gate = { verdict: host.admission.onNode, elsewhere: membership?.moving };
@@ -65,30 +67,32 @@ export async function setUp(host: Host): Promise<ReadyNode> {
     repair.routeKeeper.touch();
     membership?.restart();
   });
+  const site = siteOf(host, network.peerRoutes, membership);
+  const statics = leaseStatics(host, gate, network);
+  const readSite = () => site("cluster").catch(() => site());
   const tasks = [
     dhcp.server,
     services.commits,
     network.keeper,
     owner,
-    guards,
+    guards.task({ leaseStatic: statics.lease, readSite }),
     network.holders,
     ...dhcp.tasks,
     sweepLeases(host),
     createClockWatch({ clock, mirroring, log: host.telemetry.log }),
     ...repair.tasks,
     followCocoon(host),
-    ...followVmRecords(host, { ...gate, membership }, network),
+    statics,
+    ...followVmRecords(host, membership),
     processMemoryKeeper(trimHeap),
     ...(network.uplinks === undefined ? [] : [network.uplinks]),
     network.peerRoutes,
     ...cluster.tasks,
     ...blockChanges.tasks,
   ];
-  const site = siteOf({ ...host, ...network }, membership);
   return {
-    ...host,
-    ...network,
-    ...allocators,
+    network,
+    allocators,
     repair,
     cluster,
     blockChanges,
@@ -102,8 +106,9 @@ export async function setUp(host: Host): Promise<ReadyNode> {
 }
 
 /** Wakes the tasks whose work another program may have changed in the kernel. */
-export function watchKernel(node: ReadyNode): Disposable {
-  const { keeper, repair, dhcp, peerRoutes, cluster, uplinks } = node;
+export function watchKernel({ services, netlink }: Host, node: ReadyNode): Disposable {
+  const { repair, dhcp, cluster } = node;
+  const { keeper, peerRoutes, uplinks } = node.network;
   function onChange({ kinds, lost }: KernelChange): void {
     // A container's link goes with its namespace.
     if (lost || kinds.has("link") || kinds.has("veth")) repair.reconciler.touch();
@@ -112,8 +117,8 @@ export function watchKernel(node: ReadyNode): Disposable {
     if (lost || kinds.has("address")) cluster.membership?.addressesChanged();
     if (lost || UPLINKS.some((kind) => kinds.has(kind))) uplinks?.touch();
   }
-  const trouble = (error: Error): void => node.services.trouble({ kind: "kernel-watch" }, error);
-  return openWatch({ ownPort: node.netlink.port, onChange, trouble });
+  const trouble = (error: Error): void => services.trouble({ kind: "kernel-watch" }, error);
+  return openWatch({ ownPort: netlink.port, onChange, trouble });
 }
 
 function sweepLeases({ services, kernel, served }: Host): Task {
@@ -136,7 +141,8 @@ function sweepLeases({ services, kernel, served }: Host): Task {
 
 const keepConflists = (host: Host, { mtu }: Network): Keeper =>
   createConflists({
-    ...host,
+    config: host.config,
+    health: host.health,
     mtu,
     trouble: host.services.trouble,
     follow: host.opened.use(watchFolders()).follow,
@@ -145,7 +151,9 @@ const keepConflists = (host: Host, { mtu }: Network): Keeper =>
 
 const followCocoon = ({ config, services, health, telemetry }: Host): Task =>
   createCocoonController({
-    ...services,
+    cocoon: services.cocoon,
+    leasing: services.leasing,
+    bridge: services.bridge,
     trouble({ message: why }) {
       const report = problemOf("cocoon-daemon", { why, socket: config.cocoonSocket ?? "" });
       health.warn("cocoon-daemon", report);

@@ -7,7 +7,7 @@ import type { VmHandlerOptions } from "#broker/api/vm-handlers.ts";
 import type { ClusterPart } from "./member.ts";
 import { createRouterVms } from "#broker/guards/router-vms.ts";
 import type { Gate } from "#broker/leasing/gate.ts";
-import { createStaticAddresses } from "#broker/leasing/static-addresses.ts";
+import { type StaticAddresses, createStaticAddresses } from "#broker/leasing/static-addresses.ts";
 import { openLinks } from "#broker/linux/links.ts";
 import { openPeerRoutePort } from "#broker/linux/peer-routes.ts";
 import { openSourceRoutes } from "#broker/linux/source-routes.ts";
@@ -18,42 +18,48 @@ import type { Task } from "#broker/task.ts";
 import type { Network } from "./network.ts";
 import type { Host } from "./open.ts";
 
-export function followVmRecords(
-  host: Host,
-  gate: Gate & { readonly membership: ClusterPart | undefined },
-  network: Network,
-): readonly Task[] {
-  const { config, services, served, health } = host;
+export function leaseStatics(host: Host, gate: Gate, { holders }: Network): StaticAddresses {
+  const { served, pool, kernel, telemetry } = host;
+  const { leasing, bridge, guards, cocoon, onCommit } = host.services;
   const statics = createStaticAddresses({
-    ...host,
-    ...services,
+    leasing,
+    pool,
+    bridge,
+    guards,
+    cocoon,
     gate,
+    kernel,
     gatewayOf: (ip) => gatewayOf(served.recorded, ip),
-    findHolders: () => network.holders.catchUp(),
+    findHolders: () => holders.catchUp(),
     seconds: () => served.config.dhcpLeaseSeconds,
-    trouble: (error) => host.telemetry.log.warn(`a static address is not leased: ${error.message}`),
+    trouble: (error) => telemetry.log.warn(`a static address is not leased: ${error.message}`),
   });
-  services.onCommit((changes) => {
+  onCommit((changes) => {
     if (changes.some(concernsVmRecord)) statics.touch();
   });
-  const { grants, problems } = services.guards;
-  const site = siteOf({ ...host, ...network }, gate.membership);
-  problems.readSite = () => site("cluster").catch(() => site());
-  served.onChange(() => services.guards.setRoutes(served.config.dhcpRoutes));
+  return statics;
+}
+
+export function followVmRecords(host: Host, membership: ClusterPart | undefined): readonly Task[] {
+  const { config, served, kernel, health } = host;
+  const { ledger, bridge, guards, onCommit } = host.services;
+  served.onChange(() => guards.setRoutes(served.config.dhcpRoutes));
   const routes = openSourceRoutes(host.netlink, config.bridge);
-  const routers = createRouterVms({ ...host, bridge: services.bridge, grants, routes });
+  const routers = createRouterVms({ bridge, grants: guards.grants, routes, kernel, health });
   const hostsFile = createHostsFile({
-    ...services,
     folder: config.hostsPath,
+    ledger,
+    onCommit,
     health,
-    followCluster: config.clusterNames ? gate.membership?.followVmNames : undefined,
+    followCluster: config.clusterNames ? membership?.followVmNames : undefined,
   });
-  return [statics, routers, hostsFile];
+  return [routers, hostsFile];
 }
 
 /** Where the cluster's ranges are needed, the result throws while they cannot be read. */
 export function siteOf(
-  { served, netlink, peerRoutes }: Host & Network,
+  { served, netlink }: Host,
+  peerRoutes: Network["peerRoutes"],
   membership: ClusterPart | undefined,
 ): VmHandlerOptions["site"] {
   return async (needs) => {

@@ -2,7 +2,7 @@
 
 import { createCocoonController } from "#broker/cocoon/controller.ts";
 import type { VmLeasing } from "#broker/dhcp/server.ts";
-import { type LeaseStatic, handleLoggedFrame } from "#broker/guards/logged-frames.ts";
+import { handleLoggedFrame } from "#broker/guards/logged-frames.ts";
 import { loadLedger } from "#broker/leasing/recovery.ts";
 import { createStaticAddresses } from "#broker/leasing/static-addresses.ts";
 import type { Leasing } from "#broker/leasing/writer.ts";
@@ -100,11 +100,8 @@ export async function startVmBroker(host: Host, firstTakeover = false) {
     decideAdopt(ledger, pool, answers, defaults.dhcpLeaseSeconds, moment),
   );
   await guards.start(answers);
-  const running = guards.run(stop.signal);
-  let leaseStatic: LeaseStatic | undefined;
-  createStaticAddresses({
+  const statics = createStaticAddresses({
     ...services,
-    guards: { ...guards, onUnleased: (handler) => void (leaseStatic = handler) },
     pool,
     gate: { verdict: () => ALLOCATE },
     kernel: kernel.calls,
@@ -112,6 +109,7 @@ export async function startVmBroker(host: Host, firstTakeover = false) {
     seconds: () => defaults.dhcpLeaseSeconds,
     trouble,
   });
+  const running = guards.task({ leaseStatic: () => undefined }).run(stop.signal);
   return {
     leasing,
     bridge: services.bridge,
@@ -127,7 +125,7 @@ export async function startVmBroker(host: Host, firstTakeover = false) {
         {
           ...guards,
           kernel: kernel.calls,
-          leaseStatic: (source) => (leased = leaseStatic?.(source)),
+          leaseStatic: (source) => (leased = statics.lease(source)),
           isGateway: () => false,
           flooded: () => undefined,
           serve: () => undefined,
