@@ -6,6 +6,7 @@ import { capabilitiesOf, isCloud } from "#core/platforms.ts";
 import { problemOf } from "#core/problems/table.ts";
 import type { Report } from "#core/problems/row.ts";
 import type { PoolFile } from "#state/pool-file.ts";
+import { ipv6Fault } from "#state/pool-ipv6.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
 import type { Config } from "./load.ts";
 import { type NodeConfig, isGiven, omittedDrops } from "./pool-overrides.ts";
@@ -46,6 +47,7 @@ const RECORDED: Partial<Record<SettingName, (pool: PoolFile) => unknown>> = {
   nodeName: (pool) => pool.nodeName || undefined,
   subnet: (pool) => pool.subnet,
   gateway: (pool) => pool.gateway,
+  ipv6Prefix: (pool) => pool.ipv6Prefix,
   primaryNic: (pool) => pool.primaryNIC || undefined,
   poolSize: recordedSize,
   manageIptables: (pool) => pool.manageIptables ?? true,
@@ -67,11 +69,20 @@ function usableSize({ subnet }: PoolFile): number {
   return prefix === undefined ? 0 : 2 ** ((prefix.family === 4 ? 32 : 128) - prefix.length) - 3;
 }
 
+/** pool.json wins over the setting, because it also holds the prefix of a cluster or of a Kubernetes Node. */
+export function withWantedPrefix(pool: PoolFile, config: Pick<Config, "ipv6Prefix">): PoolFile {
+  const given = pool.ipv6Prefix === undefined ? parsePrefix(config.ipv6Prefix ?? "") : undefined;
+  return given === undefined ? pool : { ...pool, ipv6Prefix: formatPrefix(given) };
+}
+
 /** The pool as the broker serves it. A given setting wins over pool.json, but an upgrade opens no blocked range. */
 export function withSettings(pool: PoolFile, config: NodeConfig): PoolFile {
   const kept = config.keepsPoolDrops && omittedDrops(pool, config);
+  const wanted = withWantedPrefix(pool, config);
   return {
-    ...pool,
+    ...wanted,
+    // IPv4 stays in service, and no two holders share an IPv6 address.
+    ...(ipv6Fault(wanted) && { ipv6Prefix: undefined }),
     ...(isGiven(config, "dns") && { dnsServers: config.dns }),
     ...(isGiven(config, "dropCidr") && {
       dropCIDRs: [...config.dropCidr, ...(kept?.ranges ?? [])],
@@ -162,6 +173,12 @@ function obstacleTo(
       return recordedSize(pool) === "auto"
         ? undefined
         : "only a node that was set up with init --pool-size auto grows";
+    case "ipv6Masquerade":
+      return withWantedPrefix(pool, config).ipv6Prefix === undefined &&
+        !config.kubernetes &&
+        config.store === undefined
+        ? "the node has no IPv6 prefix"
+        : undefined;
     case "movable":
       return movesAddresses ? undefined : `platform ${pool.platform} does not use it`;
     case "follow":

@@ -43,6 +43,7 @@ export const POOL_PARTS = {
   nodeName: "rebuilt",
   subnet: "rebuilt",
   gateway: "rebuilt",
+  ipv6Prefix: "rebuilt",
   ips: "rebuilt",
   invalidIps: "rebuilt",
   away: "rebuilt",

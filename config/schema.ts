@@ -21,6 +21,7 @@ import {
 import { dhcpSettings, dnsServer } from "./dhcp-settings.ts";
 import { vmSettings } from "./vm-settings.ts";
 import { clusterSettings } from "./cluster-settings.ts";
+import { ipv6Settings } from "./ipv6-settings.ts";
 import { kubernetesSettings } from "./kubernetes-settings.ts";
 import { operatorSettings } from "./operator-settings.ts";
 import { guardSettings } from "./guard-settings.ts";
@@ -146,6 +147,7 @@ export const settings = {
     meaning: "Traffic to this range keeps its source address; may be repeated.",
     usedBy: ["daemon"],
   }),
+  ...ipv6Settings,
   ...guardSettings,
   durability: setting(
     "text",

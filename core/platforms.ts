@@ -13,6 +13,8 @@ export interface Capabilities {
   readonly securityGroups: boolean;
   /** The most addresses that `init` obtains for a node, whatever the size of its subnet. */
   readonly maxAddresses: number;
+  /** The length of the IPv6 prefix that is routed to a node. 0: the operator chooses. Undefined: there is none. */
+  readonly routedIpv6Length: number | undefined;
   /** Addresses of the metadata server, which hands out the node's credentials. */
   readonly metadataServer: readonly string[];
 }
@@ -25,6 +27,7 @@ const CLOUDS = {
     secondaryNics: false,
     securityGroups: false,
     maxAddresses: Infinity,
+    routedIpv6Length: 96,
     metadataServer: ["169.254.169.254", "169.254.169.252", "fd20:ce::254"],
   },
   volcengine: {
@@ -34,6 +37,7 @@ const CLOUDS = {
     secondaryNics: true,
     securityGroups: true,
     maxAddresses: 140,
+    routedIpv6Length: undefined,
     metadataServer: ["100.96.0.96"],
   },
 } as const satisfies Record<string, Capabilities>;
@@ -45,6 +49,7 @@ const NO_CLOUD: Capabilities = {
   secondaryNics: false,
   securityGroups: false,
   maxAddresses: Infinity,
+  routedIpv6Length: 0,
   metadataServer: [],
 };
 

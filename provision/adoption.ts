@@ -4,6 +4,7 @@ import { capabilitiesOf } from "#core/platforms.ts";
 import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
 import { type AddressSources, adoptedAddresses } from "./adopted-addresses.ts";
 import { type PoolRequest, settingsOf } from "./goal.ts";
+import { refuseIpv6Prefix } from "./ipv6-prefix.ts";
 import type { LocalFacts } from "./local-facts.ts";
 import {
   LISTED_LIMIT,
@@ -84,6 +85,7 @@ export function planAdoption(
         ? existing.manageIptables
         : request.manageIptables,
   };
+  refuseIpv6Prefix(pool, existing?.ipv6Prefix, request.bridge);
   return {
     size,
     warnings: [

@@ -1,5 +1,6 @@
 // Directs init from what was asked for to a pool that can be used; whoever calls it only shows what happens.
 
+import { formatPrefix } from "#core/address/prefix.ts";
 import { capabilitiesOf } from "#core/platforms.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import type { CloudOptions, Goal } from "./cloud.ts";
@@ -7,6 +8,7 @@ import { detectPlatform, requireIdentity, withCloud } from "./clouds.ts";
 import { failure } from "./errors.ts";
 import { type InitRequest, goalOf, settingsOf } from "./goal.ts";
 import { type InitResult, type PreparedInit, prepareInit } from "./init.ts";
+import { refuseIpv6Prefix } from "./ipv6-prefix.ts";
 import type { CloudPlan } from "./plan.ts";
 import { withRecorded } from "./recorded-choices.ts";
 import type { SagaReport } from "./saga.ts";
@@ -68,9 +70,14 @@ export async function directInit(
     );
   // Before the first step in the cloud, which would else be made for a block of another node.
   const place = existing === undefined ? inCluster : undefined;
-  const goal =
-    (await place?.take((subnet) => goalOf({ ...request, subnet }, existing))) ??
-    goalOf(request, existing);
+  const goalWith = (asking: string | undefined): Goal => {
+    const wanted = goalOf({ ...request, subnet: asking }, existing);
+    const subnet = formatPrefix(wanted.subnet);
+    const pool = { blocks: [], ...existing, ...settingsOf(request), platform, subnet };
+    refuseIpv6Prefix(pool, existing?.ipv6Prefix, request.bridge);
+    return wanted;
+  };
+  const goal = (await place?.take(goalWith)) ?? goalWith(request.subnet);
   const running = withCloud(platform, { environment }, async (cloud) => {
     using _held = request.dryRun ? undefined : await lock();
     const prepared = await view.progress("reading the cloud", async () =>

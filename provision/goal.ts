@@ -2,7 +2,7 @@
 
 import { parseIp } from "#core/address/address.ts";
 import { HOST_RESOLVERS } from "#core/dhcp-values.ts";
-import { formatPrefix } from "#core/address/prefix.ts";
+import { formatPrefix, parsePrefix } from "#core/address/prefix.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
 import type { Goal, Predecessor } from "./cloud.ts";
@@ -25,6 +25,8 @@ export interface PoolRequest {
   /** CIDR notation. */
   readonly subnet?: string | undefined;
   readonly gateway?: string | undefined;
+  /** CIDR notation; any other word removes the recorded prefix. */
+  readonly ipv6Prefix?: string | undefined;
   /** `auto`: all of the subnet, and further blocks when they are needed. */
   readonly poolSize?: number | "auto" | undefined;
   readonly bridge: string;
@@ -87,7 +89,14 @@ export function goalOf(request: InitRequest, existing: PoolFile | undefined): Go
   };
 }
 
+function prefixSetting({ ipv6Prefix }: PoolRequest): Pick<PoolSettings, "ipv6Prefix"> {
+  if (ipv6Prefix === undefined) return {};
+  const prefix = parsePrefix(ipv6Prefix);
+  return { ipv6Prefix: prefix && formatPrefix(prefix) };
+}
+
 export const settingsOf = (request: PoolRequest): PoolSettings => ({
+  ...prefixSetting(request),
   dnsServers: request.dns.flatMap((text) =>
     text === HOST_RESOLVERS ? text : (parseIp(text) ?? []),
   ),

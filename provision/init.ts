@@ -24,6 +24,8 @@ export interface PoolSettings {
   readonly dropCIDRs: readonly string[];
   /** Absent where nobody agreed now: what was recorded before stays. */
   readonly makeDefault?: true;
+  /** Absent: the recorded prefix stays. Undefined: it is removed. */
+  readonly ipv6Prefix?: string | undefined;
 }
 
 export interface InitInput extends ProvisioningRun {

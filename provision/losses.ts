@@ -21,9 +21,9 @@ export function lossesOf(
         `the pool loses ${gone} addresses, ${used.length} of them in use (first: ${used[0]})`,
       );
   }
-  for (const name of ["nodeName", "gateway"] as const)
-    if (before[name] !== "" && before[name] !== after[name])
-      losses.push(`${name} changes from ${before[name]} to ${after[name]}`);
+  for (const name of ["nodeName", "gateway", "ipv6Prefix"] as const)
+    if (before[name] && before[name] !== after[name])
+      losses.push(`${name} changes from ${before[name]} to ${after[name] ?? "none"}`);
   return losses;
 }
 

@@ -14,6 +14,7 @@ const names = [
   "nodeName",
   "subnet",
   "gateway",
+  "ipv6Prefix",
   "primaryNIC",
   "secondaryNICs",
   "eniIDs",

@@ -5,7 +5,8 @@ import { PLATFORMS, type Platform } from "#core/platforms.ts";
 import { type Ip, parseIp } from "#core/address/address.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import { subnetFault } from "#core/address/node-subnet.ts";
-import { containsIp, parsePrefix, prefixSize } from "#core/address/prefix.ts";
+import { containsIp, formatPrefix, parsePrefix, prefixSize } from "#core/address/prefix.ts";
+import { parseIpv6Prefix } from "#core/address/twin.ts";
 import { isJsonObject, keyNormalizer } from "#core/written-values.ts";
 import { type PoolBlock, blocksFault } from "./pool-blocks.ts";
 import { readBounded } from "./read-bounded.ts";
@@ -28,6 +29,8 @@ export interface PoolFile {
   /** CIDR notation. */
   readonly subnet: string;
   readonly gateway: Ip;
+  /** CIDR notation; absent: IPv6 is off. Older releases keep the key and ignore it. */
+  readonly ipv6Prefix?: string | undefined;
   readonly primaryNIC: string;
   readonly secondaryNICs: readonly string[];
   /** The pool's addresses; `undefined`: every address of the subnet (platform `local` only). */
@@ -96,6 +99,15 @@ const subnet = prefix.check(
       context.addIssue({ code: "custom", message: `${value} ${fault.reason}` });
   }),
 );
+const ipv6Prefix = z.pipe(
+  z.string(),
+  z.transform((value, context): string => {
+    const parsed = parseIpv6Prefix(value);
+    if (typeof parsed !== "string") return formatPrefix(parsed);
+    context.issues.push({ code: "custom", input: value, message: `${value} ${parsed}` });
+    return z.NEVER;
+  }),
+);
 /** Interfaces' names become parts of paths under /proc/sys: only what Linux takes for one. */
 const nic = z
   .string()
@@ -151,6 +163,7 @@ const schema = z.object({
   updatedAt: text,
   manageIptables: z.optional(z.boolean()),
   makeDefault: z.optional(z.boolean()),
+  ipv6Prefix: z.optional(ipv6Prefix),
 });
 export const knownKeys: ReadonlySet<string> = new Set(Object.keys(schema.shape));
 const normalizeKeys = keyNormalizer(knownKeys);

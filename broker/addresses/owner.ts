@@ -181,7 +181,13 @@ export function createAddressOwner(options: OwnerOptions): AddressOwner & Keeper
 }
 
 const listOf = (file: PoolFile): string =>
-  JSON.stringify([file.ips, file.blocks, file.away, provisioningOf(file)?.attachments]);
+  JSON.stringify([
+    file.ips,
+    file.blocks,
+    file.away,
+    file.ipv6Prefix,
+    provisioningOf(file)?.attachments,
+  ]);
 
 function leaseIn(change: Change): readonly Ip[] {
   if (change.op === "put") return change.record.kind === "lease" ? [change.record.lease.ip] : [];

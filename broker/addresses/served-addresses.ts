@@ -120,8 +120,8 @@ export class ServedAddresses {
   }
 
   /** Another subnet or gateway takes a restart. */
-  #withAddressesOf({ ips, blocks, away, extra }: PoolFile): PoolFile {
-    return { ...this.#listed, ips, blocks, away, extra };
+  #withAddressesOf({ ips, blocks, away, extra, ipv6Prefix }: PoolFile): PoolFile {
+    return { ...this.#listed, ips, blocks, away, extra, ipv6Prefix };
   }
 
   #update(): void {

@@ -11,6 +11,7 @@ import {
   settingsInForce,
   valueInWords,
   withSettings,
+  withWantedPrefix,
 } from "#config/in-force.ts";
 import { overrideReports } from "#config/pool-overrides.ts";
 import { webListenerOf } from "#config/web-settings.ts";
@@ -20,10 +21,11 @@ import type { ServedAddresses } from "#broker/addresses/served-addresses.ts";
 import { leftOut } from "#state/left-out.ts";
 import { type PoolChange, poolChanges } from "#state/pool-changes.ts";
 import type { PoolFile } from "#state/pool-file.ts";
+import { ipv6Fault } from "#state/pool-ipv6.ts";
 import { readServedPool } from "./node-pool.ts";
 import { RELOADED, poolFileChanges } from "./pool-file-changes.ts";
 
-const ADDRESSES = ["ips", "blocks", "away", "extra"] as const;
+const ADDRESSES = ["ips", "blocks", "away", "extra", "ipv6Prefix"] as const;
 
 export interface Served {
   /** To be read at each use: a reload replaces both. */
@@ -52,6 +54,14 @@ export function createServed(
   let served = withSettings(recorded, config);
   tellLeftOut();
   reportUnapplied(config);
+  reportUnusedPrefix();
+
+  function reportUnusedPrefix(): void {
+    const fault = ipv6Fault(withWantedPrefix(recorded, config));
+    if (fault === undefined) return health.clear("ipv6");
+    health.warn("ipv6", problemOf("ipv6/prefix", { why: fault.reason, hint: fault.hint }));
+    log.warn(`IPv6 is off: ${fault.reason}; ${fault.hint}`);
+  }
 
   /** `wanted`: the settings as they were read last. */
   function reportUnapplied(wanted: Config): void {
@@ -107,6 +117,7 @@ export function createServed(
     recorded = withThese(ADDRESSES, recorded, addresses.file);
     served = withSettings(recorded, config);
     if (changes.length === 0) return;
+    reportUnusedPrefix();
     log.info(`pool.json: ${changes.map(changeInWords).join(", ")}`);
     for (const action of actions) action();
   });

@@ -5,6 +5,7 @@ import { CLUSTER_PROBLEMS } from "./cluster.ts";
 import { DHCP_PROBLEMS } from "./dhcp.ts";
 import { DOCTOR_PROBLEMS } from "./doctor.ts";
 import { HOST_PROBLEMS } from "./host.ts";
+import { IPV6_PROBLEMS } from "./ipv6.ts";
 import { KUBERNETES_PROBLEMS } from "./kubernetes.ts";
 import { POOL_PROBLEMS } from "./pool.ts";
 import { PORT_PROBLEMS } from "./ports.ts";
@@ -30,6 +31,7 @@ export const PROBLEMS = {
   ...DHCP_PROBLEMS,
   ...DOCTOR_PROBLEMS,
   ...HOST_PROBLEMS,
+  ...IPV6_PROBLEMS,
   ...KUBERNETES_PROBLEMS,
   ...POOL_PROBLEMS,
   ...PORT_PROBLEMS,

@@ -38,6 +38,7 @@ const OF_ONE_RUN = [
   "ca-file",
 ];
 const SAMPLES = [
+  "fd00:77::/64",
   "true",
   "false",
   "222",

@@ -1,0 +1,61 @@
+// Checks the IPv6 prefix that init or adopt is about to record.
+
+import { readFileSync } from "node:fs";
+import { type Ip, ipFromNumber } from "#core/address/address.ts";
+import { containsIp, formatPrefix, overlaps, parsePrefix, prefixOf } from "#core/address/prefix.ts";
+import { isCloud } from "#core/platforms.ts";
+import type { PoolFile } from "#state/pool-file.ts";
+import { ipv6Fault } from "#state/pool-ipv6.ts";
+import { refuse } from "./node-subnet.ts";
+
+const ADDRESS_TABLE = "/proc/net/if_inet6";
+
+/** Throws `invalid-config`. `before` is the prefix that pool.json has now. */
+export function refuseIpv6Prefix(
+  pool: Parameters<typeof ipv6Fault>[0],
+  before: PoolFile["ipv6Prefix"],
+  bridge: string,
+): void {
+  const prefix = parsePrefix(pool.ipv6Prefix ?? "");
+  if (prefix === undefined) return;
+  const fault = ipv6Fault(pool);
+  if (fault !== undefined) throw refuse(fault.reason, fault.hint);
+  const named = `the IPv6 prefix ${formatPrefix(prefix)}`;
+  const old = before === pool.ipv6Prefix ? undefined : parsePrefix(before ?? "");
+  if (old !== undefined && overlaps(old, prefix))
+    throw refuse(
+      `${named} overlaps the present one, ${before}: a new holder could get the address of a running one`,
+      "give a prefix outside the present one",
+    );
+  for (const { nic, ip, length } of hostAddresses()) {
+    // A cloud routes a part of the interface's own network to the node.
+    const clashes = isCloud(pool.platform)
+      ? containsIp(prefix, ip)
+      : overlaps(prefix, prefixOf(ip, length));
+    if (clashes && nic !== bridge)
+      throw refuse(
+        `${named} overlaps ${ip}/${length}, which is in use on ${nic}`,
+        "give a prefix that no interface of this machine is in, for example a private one such as fd00:77::/64",
+      );
+  }
+}
+
+/** Unlike `os.networkInterfaces`, the table includes links that are down. */
+function hostAddresses(): readonly { nic: string; ip: Ip; length: number }[] {
+  let table: string;
+  try {
+    table = readFileSync(ADDRESS_TABLE, "utf8");
+  } catch {
+    throw refuse(
+      `this kernel has no IPv6: ${ADDRESS_TABLE} is missing`,
+      "remove ipv6.disable=1 from the kernel's command line and reboot, or give --ipv6-prefix none",
+    );
+  }
+  return [...table.matchAll(/^(\w{32}) \w+ (\w+) \w+ \w+ +(\S+)$/gm)].map(
+    ([, digits, length = "", nic = ""]) => ({
+      nic,
+      ip: ipFromNumber(6, BigInt(`0x${digits}`)),
+      length: Number.parseInt(length, 16),
+    }),
+  );
+}
