@@ -7,7 +7,7 @@ import { type Keeper, type KeeperOptions, createKeeper } from "#broker/keeper.ts
 import type { CentralStore } from "#cluster/central-store.ts";
 import type { Member } from "#cluster/registration.ts";
 import { settle } from "#cluster/settle.ts";
-import type { KeyChange, Session } from "#cluster/store.ts";
+import type { Condition, KeyChange, Session } from "#cluster/store.ts";
 import type { Joined } from "./joined.ts";
 
 export interface Publication extends Omit<KeeperOptions, "look"> {
@@ -21,11 +21,18 @@ export interface Publication extends Omit<KeeperOptions, "look"> {
   published?(): Millis | undefined;
 }
 
+interface Written {
+  readonly member: Member;
+  readonly keys: readonly KeyChange[];
+  /** Holds while the store has the last write. */
+  readonly last: readonly Condition[];
+}
+
 export function createPublisher(
   publication: Publication,
   current: () => Joined | undefined,
 ): Keeper {
-  let written: { readonly member: Member; readonly keys: readonly KeyChange[] } | undefined;
+  let written: Written | undefined;
   /** Of keys with a lifetime. A broker that stops leaves it open, so that they outlive a restart. */
   let session: Session | undefined;
 
@@ -47,23 +54,28 @@ export function createPublisher(
         written = undefined;
       }
     }
-    const isStored =
-      (await publication.isStored?.(keys, central)) ??
-      (written?.member === member && isDeepStrictEqual(written.keys, keys));
-    if (isStored) return;
-    const changes = keys.map((key) =>
+    if (await publication.isStored?.(keys, central)) return;
+    const before = written?.member === member && !publication.isStored ? written : undefined;
+    const changed = keys.filter((key, at) => !isDeepStrictEqual(before?.keys[at], key));
+    if (changed.length === 0) return;
+    const changes = changed.map((key) =>
       session && key.value !== undefined ? { ...key, session } : key,
     );
+    // Keys that belong together must not mix with those of a restored store. After a failure, all are written.
+    const unchanged = changed.length < keys.length ? (before?.last ?? []) : [];
     written = undefined;
-    const { made } = await settle(central.store, [member.fence], changes).catch(
+    const outcome = await settle(central.store, [member.fence, ...unchanged], changes).catch(
       (thrown: unknown) => {
         // A restored store may not know the session.
         void closeSession();
         throw thrown;
       },
     );
-    if (!made) throw new BrokerError("stale-call", "the node's session changed");
-    written = { member, keys };
+    if (!outcome.made) throw new BrokerError("stale-call", "the node's session or keys changed");
+    const last = changed.map(({ key, value }): Condition => {
+      return { key, is: value === undefined ? "absent" : outcome.revision };
+    });
+    written = { member, keys, last };
     if (isEmpty) await closeSession();
   }
 

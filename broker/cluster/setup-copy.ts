@@ -8,7 +8,8 @@ import { MINUTE, SECOND } from "#core/time.ts";
 import { problemOf } from "#core/problems/table.ts";
 import { RETRIES } from "#core/problems/row.ts";
 import type { Health } from "#broker/telemetry/health.ts";
-import { setupChanges, setupText } from "#cluster/takeover/stored-setup.ts";
+import { SetupParts } from "#cluster/takeover/setup-parts.ts";
+import { setupChanges } from "#cluster/takeover/stored-setup.ts";
 import type { Config } from "#config/load.ts";
 import { RECORD_PARTS, readNodeSetup } from "#config/node-parts.ts";
 import type { PoolFile } from "#state/pool-file.ts";
@@ -36,6 +37,7 @@ const isCopied = (change: Change): boolean =>
     : change.key.startsWith("cursor reserved:");
 
 export function copySetup({ served, services, health }: SetupSource, storeLink: StoreLink): void {
+  const parts = new SetupParts();
   const publisher = storeLink.publish({
     name: "setup copy",
     period: MINUTE,
@@ -50,16 +52,21 @@ export function copySetup({ served, services, health }: SetupSource, storeLink: 
     async keys({ central, member }) {
       const { config, recorded } = served;
       const { ips } = holdingsOf(recorded).first;
-      const text = setupText({
+      const settings = {
         epoch: member.epoch,
         ...(await readNodeSetup(config, recorded)),
-        records: [...services.ledger.reservations.all(), ...services.ledger.vms.all()],
         subnetSize: recorded.ips?.length,
         subnetRuns:
-          ips && runs(ips.map(ipToNumber)).map(([from, to]) => [Number(from), Number(to)]),
+          ips &&
+          runs(ips.map(ipToNumber)).map(([from, to]): [number, number] => [
+            Number(from),
+            Number(to),
+          ]),
         blocks: recorded.blocks.map((block) => ({ ...block })),
-      });
-      return setupChanges(central.keys, recorded.nodeName, text);
+      };
+      const records = [...services.ledger.reservations.all(), ...services.ledger.vms.all()];
+      const texts = parts.update(settings, records, performance.now());
+      return setupChanges(central.keys, recorded.nodeName, texts);
     },
   });
   served.onChange(() => publisher.touch());

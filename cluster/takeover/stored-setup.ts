@@ -1,21 +1,20 @@
 // `guards/setups/<node>/<part>`: what a replacement needs beside the node's blocks and leases. One JSON text, cut into parts.
 
 import * as z from "zod/mini";
-import { BrokerError } from "#core/errors.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import type { Keys } from "#cluster/keys.ts";
 import { readAs } from "#cluster/records.ts";
-import { type KeyChange, MAX_VALUE } from "#cluster/store.ts";
+import type { KeyChange } from "#cluster/store.ts";
 
 /** Room for several thousand reservations. */
-const MAX_PARTS = 12;
+export const MAX_PARTS = 12;
 
 const schema = z.object({
   epoch: z.number(),
   choices: z.record(z.string(), z.unknown()),
   settings: z.record(z.string(), z.unknown()),
   files: z.record(z.string(), z.string()),
-  /** Its reservations. */
+  /** Its reservations and VM records. */
   records: z.array(z.unknown()),
   /** How many addresses of its first subnet it had; absent for all. */
   subnetSize: z.optional(z.number()),
@@ -26,26 +25,29 @@ const schema = z.object({
 });
 export type StoredSetup = z.infer<typeof schema>;
 
+const named = z.union([
+  z.object({ holder: z.object({ kind: z.string(), name: z.string() }) }),
+  z.object({ name: z.string() }),
+  z.object({ removed: z.string() }),
+]);
+
 const partKeys = (keys: Keys, node: string): readonly string[] =>
   Array.from({ length: MAX_PARTS }, (_, part) => keys.setup(node, part));
 
-/** Without a text, deletes all parts. The text must be ASCII. Throws `unsupported` for one that is too long. */
-export function setupChanges(keys: Keys, node: string, text = ""): readonly KeyChange[] {
-  if (text.length > MAX_PARTS * MAX_VALUE)
-    throw new BrokerError("unsupported", "its reservations do not fit into the store", {
-      hint: "keep a backup of this node with cocoon-net backup",
-    });
-  return partKeys(keys, node).map((key, part) => {
-    const value = text.slice(part * MAX_VALUE, (part + 1) * MAX_VALUE);
-    return value === "" ? { key } : { key, value };
-  });
-}
+/** Without texts, deletes all parts. */
+export const setupChanges = (
+  keys: Keys,
+  node: string,
+  texts: readonly string[] = [],
+): readonly KeyChange[] =>
+  partKeys(keys, node).map((key, part) => (texts[part] ? { key, value: texts[part] } : { key }));
 
-export const setupText = (setup: StoredSetup): string =>
-  JSON.stringify(setup).replaceAll(
-    /[\u0080-\uffff]/g,
-    (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`,
-  );
+/** Of two records with one name, the later one counts. */
+export function nameOfRecord(record: Exclude<z.infer<typeof named>, { removed: string }>): string {
+  return "holder" in record
+    ? `${record.holder.kind} ${record.holder.name}`
+    : `record ${record.name}`;
+}
 
 /** Undefined where the node wrote none, as an older release, or where it is invalid. */
 export async function readSetup(
@@ -54,5 +56,13 @@ export async function readSetup(
 ): Promise<StoredSetup | undefined> {
   const parts = await store.get(partKeys(keys, node));
   const read = readAs(schema, parts.map((part) => part?.value ?? "").join(""));
-  return "value" in read ? read.value : undefined;
+  if (!("value" in read)) return undefined;
+  const records = new Map<string, unknown>();
+  for (const record of read.value.records) {
+    const { data } = z.safeParse(named, record);
+    if (data === undefined) continue;
+    if ("removed" in data) records.delete(data.removed);
+    else records.set(nameOfRecord(data), record);
+  }
+  return { ...read.value, records: [...records.values()] };
 }

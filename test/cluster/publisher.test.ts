@@ -43,3 +43,28 @@ test("a key returns after the end of its session, but not for a former member", 
   await publisher.begin(signal);
   expect([await stored(), troubles]).toEqual([undefined, ["stale-call"]]);
 });
+
+test("only changed keys are written, but all of them once the store has lost a write", async () => {
+  await using cluster = await smallCluster();
+  const { store, keys } = cluster.central;
+  await cluster.put(keys.config, CONFIG);
+  const { signal } = new AbortController();
+  const joined = { central: cluster.central, member: await cluster.join("one"), ended: signal };
+  const names = [0, 1, 2].map((part) => keys.setup("one", part));
+  let values = "";
+  const publisher = createPublisher(
+    { name: "test", keys: async () => names.map((key, at) => ({ key, value: values[at]! })) },
+    () => joined,
+  );
+  async function publish(next: string) {
+    values = next;
+    await publisher.begin(signal);
+    return store.get(names);
+  }
+
+  const first = await publish("abc");
+  expect(await publish("aBc")).toMatchObject([first[0], { value: "B" }, first[2]]);
+  await cluster.put(names[1]!, "b");
+  expect(await publish("aBC")).toMatchObject([..."abc"].map((value) => ({ value })));
+  expect(await publish("aBC")).toMatchObject([..."aBC"].map((value) => ({ value })));
+});

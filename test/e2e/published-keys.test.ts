@@ -12,9 +12,9 @@ const OBSERVER = new URL("store-observer.ts", import.meta.url).pathname;
 /** Without random IDs and settings. */
 function summary([key, value]: Printed): string {
   if (value === undefined) return "deleted";
-  const read = JSON.parse(value);
-  if (key.includes("names/")) return Object.keys(read).join();
-  return key.includes("setups/") ? `epoch ${read.epoch}, ${read.records.length} records` : value;
+  if (key.includes("names/")) return Object.keys(JSON.parse(value)).join();
+  if (!key.includes("setups/")) return value;
+  return `part ${key.split("/").at(-1)}: ${value.split('"holder"').length - 1} records`;
 }
 
 test.each(oneOf(["etcd", "redis"]))(
@@ -29,21 +29,23 @@ test.each(oneOf(["etcd", "redis"]))(
       const changes = lines.map((line): Printed => JSON.parse(line));
       const under = (name: string) => changes.filter(([key]) => key.startsWith(`guards/${name}/`));
       return Object.fromEntries(
-        Object.keys(expected).map((name) => [name, under(name).map(summary)]),
+        Object.keys(expected).map((name) => [name, under(name).map(summary).toSorted()]),
       );
     }
     /** The whole history is compared, so a needless write fails the next step. */
-    async function writes(more: Record<string, string>) {
-      for (const [name, value] of Object.entries(more)) expected[name]!.push(value);
+    async function writes(more: Record<string, string | string[]>) {
+      for (const [name, value] of Object.entries(more)) expected[name]!.push(...[value].flat());
+      for (const values of Object.values(expected)) values.sort();
       await expect.poll(written).toEqual(expected);
     }
     const names = "instance,bootId";
+    const closing = "part 11: 0 records";
     const peer = (networks: string[]) =>
       JSON.stringify({ epoch: 1, address: "192.0.2.11", networks });
 
-    await writes({ names, peers: peer([]), setups: "epoch 1, 0 records" });
+    await writes({ names, peers: peer([]), setups: ["part 0: 0 records", closing] });
     await node.cocoonNet("reserve", "--mac", mac(9));
-    await writes({ setups: "epoch 1, 1 records" });
+    await writes({ setups: "part 1: 1 records" });
 
     using vm = await runVm(node, mac(1));
     vm[Symbol.dispose]();
@@ -59,11 +61,11 @@ test.each(oneOf(["etcd", "redis"]))(
 
     // The node registers again.
     observer.write("sessions/node-1\n");
-    await writes({ names, setups: "epoch 1, 1 records" });
+    await writes({ names, setups: ["part 0: 0 records", "part 1: 1 records", closing] });
     await node.broker.stop();
     await node.broker.start();
-    await writes({ names, setups: "epoch 1, 1 records" });
+    await writes({ names, setups: ["part 0: 1 records", "deleted", closing] });
     await node.cocoonNet("reserve", "--mac", mac(8));
-    await writes({ setups: "epoch 1, 2 records" });
+    await writes({ setups: "part 1: 1 records" });
   },
 );
