@@ -7,12 +7,14 @@ import type { Drop } from "./find-drop.ts";
 import type { Packet } from "./packet.ts";
 
 export interface Path {
-  readonly kind: "dhcp" | "outbound" | "inbound";
+  readonly kind: "dhcp" | "outbound" | "inbound" | "relayed";
   /** What is dropped, in words. */
   readonly what: string;
   readonly bridge: string;
   readonly hooks: readonly string[];
   readonly packet: Packet;
+  /** Of a relayed packet: the block of the moved address. */
+  readonly subnet?: string;
 }
 export interface Blocked {
   readonly path: Path;
@@ -24,6 +26,13 @@ const FAR_AWAY = "8.8.8.8";
 /** Stands for any other host where the kernel is asked. It is reserved for documentation (RFC 5737), so no host has it. */
 export const OUTSIDE = ip("203.0.113.213");
 const fresh = { out: "", family: "ip", state: "new", status: "none", mark: "0" } as const;
+const connection = {
+  ...fresh,
+  protocol: "tcp",
+  sourcePort: "40000",
+  destinationPort: "443",
+  cast: "unicast",
+};
 
 export const dhcpRequest = (bridge: string): Path => ({
   kind: "dhcp",
@@ -77,13 +86,6 @@ export function forwardedPaths(
 ): readonly Path[] {
   if (primaryNic === "") return [];
   const common = { bridge, hooks: ["prerouting", "forward"] };
-  const connection = {
-    ...fresh,
-    protocol: "tcp",
-    sourcePort: "40000",
-    destinationPort: "443",
-    cast: "unicast",
-  };
   const exits = exitNics.length === 0 ? [primaryNic] : exitNics;
   const delivering = secondaryNics.length === 0 ? [primaryNic] : secondaryNics;
   return [
@@ -105,6 +107,20 @@ export function forwardedPaths(
   ];
 }
 
+/**
+ * An outside host's packets to an address that has moved from `subnet` to another node. They enter and leave by `nic`. The replies
+ * bypass this node, so conntrack takes every TCP segment after the SYN for invalid.
+ */
+export const relayedPaths = (bridge: string, nic: string, subnet: string, moved: Ip): Path[] =>
+  ["new", "invalid"].map((state) => ({
+    kind: "relayed",
+    what: `one-way flows (state ${state.toUpperCase()}) to VMs that moved away from ${subnet}`,
+    bridge,
+    subnet,
+    hooks: ["prerouting", "forward"],
+    packet: { ...connection, state, in: nic, out: nic, source: FAR_AWAY, destination: moved },
+  }));
+
 /** For example `hook input, table inet firewalld, chain filter_INPUT: reject with icmpx admin-prohibited`. */
 export function describeDrop({ table, hook, base, chain, rule }: Drop): string {
   const where = table.program === "nft" ? table.name : `${table.name} of ${table.program}`;
@@ -113,8 +129,14 @@ export function describeDrop({ table, hook, base, chain, rule }: Drop): string {
 }
 
 /** Lets the packets pass, and leaves the operator's other rules in force. We never run it. */
-export function remedyFor({ path: { kind, bridge }, drop }: Blocked): Remedy {
+export function remedyFor({ path, drop }: Blocked): Remedy {
+  const { kind, bridge } = path;
   const { table, base, chain, place } = drop;
+  if (kind === "relayed" && table.name === "inet firewalld")
+    return remedyOf("other firewalls/relayed");
+  const accept = () => remedyOf("other firewalls/accept", { command: acceptCommand(path, drop) });
+  // The rules after it still judge the first packet of each connection.
+  if (kind === "relayed" && path.packet.state === "invalid") return accept();
   if (table.name === "inet firewalld") {
     if (kind === "inbound") return remedyOf("other firewalls/firewalld-inbound", { bridge });
     const hasZone = table.chains.has("filter_IN_cocoon-net");
@@ -124,6 +146,7 @@ export function remedyFor({ path: { kind, bridge }, drop }: Blocked): Remedy {
   }
   // ufw appends these to the operator's rules.
   if (
+    kind !== "relayed" &&
     table.chains.has("ufw-before-input") &&
     (place === undefined || /^ufw-(?!user)/.test(chain))
   ) {
@@ -138,34 +161,35 @@ export function remedyFor({ path: { kind, bridge }, drop }: Blocked): Remedy {
     place === undefined ||
     (chain === base && table.chains.get(chain)?.rules.at(-1)?.place === place);
   if (!isLast && kind !== "dhcp") return remedyOf("other firewalls/rule");
-  return remedyOf("other firewalls/accept", { command: acceptCommand(kind, bridge, drop) });
+  return accept();
 }
 
 /** The new rule stands right before the rule that drops, or at the end of a chain whose policy drops. */
-function acceptCommand(
-  kind: Path["kind"],
-  bridge: string,
-  { table, chain, place }: Drop,
-): readonly string[] {
+function acceptCommand(path: Path, { table, chain, place }: Drop): readonly string[] {
+  const { nft, iptables } = matchOf(path);
   if (table.program === "nft") {
     const where = `rule ${table.name} ${chain}`;
-    const match = `${kind === "inbound" ? "oifname" : "iifname"} "${bridge}"${kind === "dhcp" ? " udp dport 67" : ""}`;
     return [
       "nft",
-      `${place === undefined ? `add ${where}` : `insert ${where} position ${place}`} ${match} accept`,
+      `${place === undefined ? `add ${where}` : `insert ${where} position ${place}`} ${nft} accept`,
     ];
   }
   const where = place === undefined ? ["-A", chain] : ["-I", chain, String(place)];
-  const port = kind === "dhcp" ? ["-p", "udp", "--dport", "67"] : [];
-  return [
-    table.program,
-    "-t",
-    table.name,
-    ...where,
-    kind === "inbound" ? "-o" : "-i",
-    bridge,
-    ...port,
-    "-j",
-    "ACCEPT",
-  ];
+  return [table.program, "-t", table.name, ...where, ...iptables, "-j", "ACCEPT"];
+}
+
+function matchOf({ kind, bridge, subnet = "", packet: { in: nic, state } }: Path) {
+  return {
+    dhcp: {
+      nft: `iifname "${bridge}" udp dport 67`,
+      iptables: ["-i", bridge, "-p", "udp", "--dport", "67"],
+    },
+    outbound: { nft: `iifname "${bridge}"`, iptables: ["-i", bridge] },
+    inbound: { nft: `oifname "${bridge}"`, iptables: ["-o", bridge] },
+    // Before the routing decision, a rule cannot match the interface by which a packet leaves.
+    relayed: {
+      nft: `iifname "${nic}" ip daddr ${subnet} ct state ${state}`,
+      iptables: ["-i", nic, "-d", subnet, "-m", "conntrack", "--ctstate", state.toUpperCase()],
+    },
+  }[kind];
 }

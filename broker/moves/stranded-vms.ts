@@ -83,12 +83,7 @@ export function watchStrandedVms(options: StrandedOptions): StrandedVms {
   function reportOf(port: string, { mac, ip, lessor }: Sender): ProblemReport | readonly [] {
     if (lessor === undefined) return [];
     const { node: old, isAlive, name } = lessor;
-    const cause = !isAlive
-      ? "whose broker is silent"
-      : options.follows
-        ? "which has not confirmed that the VM's port has just gone"
-        : "and follow is off on this node";
-    const first = isAlive ? "" : `start the broker on ${old}; then, `;
+    const { cause, first } = causeOf(old, isAlive, options.follows);
     return {
       ...problemOf("follow/stranded", { vm: name ?? mac, port, ip, old, cause, first, node }),
       ip,
@@ -116,5 +111,17 @@ export function watchStrandedVms(options: StrandedOptions): StrandedVms {
       [...senders]
         .flatMap(([port, sender]) => (isOver(port, sender) ? [] : reportOf(port, sender)))
         .slice(0, MAX_REPORTS),
+  };
+}
+
+/** `first` is what the operator does before a `move`. */
+function causeOf(old: string, isAlive: boolean, follows: boolean) {
+  if (!isAlive)
+    return { cause: "whose broker is silent", first: `start the broker on ${old}; then, ` };
+  if (!follows) return { cause: "and follow is off on this node", first: "" };
+  return {
+    cause:
+      "which has not confirmed that the VM's port has just gone: a paused source QEMU keeps its tap, or the VM stopped there over 30 s ago",
+    first: `end a paused QEMU on ${old}, and the address follows; otherwise, `,
   };
 }

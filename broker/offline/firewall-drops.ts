@@ -3,9 +3,11 @@
 import { toBrokerError } from "#core/errors.ts";
 import {
   type ForwardingNode,
+  type Path,
   describeDrop,
   dhcpRequest,
   forwardedPaths,
+  relayedPaths,
   remedyFor,
 } from "#broker/firewall/paths.ts";
 import { OWN_CHAINS } from "#broker/linux/firewall.ts";
@@ -16,13 +18,14 @@ import { openRouting } from "#broker/linux/routing.ts";
 import { exitNics, someGuest } from "#broker/node/exits.ts";
 import { blocksOf } from "#broker/setup/node-pool.ts";
 import { type Ip, ipFromNumber } from "#core/address/address.ts";
-import { prefixLast } from "#core/address/prefix.ts";
+import { containsIp, formatPrefix, prefixLast } from "#core/address/prefix.ts";
+import { isCloud } from "#core/platforms.ts";
 import type { Remedy } from "#core/problems/row.ts";
 import { remedyOf } from "#core/problems/table.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 
 export interface FirewallDrop {
-  readonly kind: "dhcp" | "outbound" | "inbound";
+  readonly kind: Path["kind"];
   readonly what: string;
   /** Hook, table, chain and rule. */
   readonly where: string;
@@ -42,16 +45,30 @@ export function sampleGuests(pool: PoolFile): readonly [Ip, ...Ip[]] {
   return [someGuest({ subnet, gateway }), ...others.filter((ip) => ip !== gateway)];
 }
 
+/** The paths through this node to the addresses that have moved away. A cloud routes those itself. */
+export function pathsToMoved(bridge: string, pool: PoolFile): readonly Path[] {
+  if (isCloud(pool.platform) || pool.primaryNIC === "") return [];
+  return blocksOf(pool).flatMap(({ subnet }) => {
+    const moved = pool.away.find((ip) => containsIp(subnet, ip));
+    return moved === undefined
+      ? []
+      : relayedPaths(bridge, pool.primaryNIC, formatPrefix(subnet), moved);
+  });
+}
+
 /** Without `node` only DHCP is looked at. What our own rules drop is wanted. Answers in words where rules cannot be read. */
 export async function firewallDrops(
   bridge: string,
   node: (Omit<ForwardingNode, "guest"> & { readonly guests: readonly [Ip, ...Ip[]] }) | undefined,
+  further: readonly Path[] = [],
 ): Promise<readonly FirewallDrop[] | string> {
   try {
     const exits = node && (await withExits(bridge, { ...node, guest: node.guests[0] }));
     const forwarded = (exits &&
       node.guests.map((guest) => forwardedPaths(bridge, { ...exits, guest }))) ?? [[]];
-    const blocked = await blockedForAll(forwarded.map((paths) => [dhcpRequest(bridge), ...paths]));
+    const blocked = await blockedForAll(
+      forwarded.map((paths) => [dhcpRequest(bridge), ...paths, ...further]),
+    );
     const offered = new Set<string>();
     return blocked
       .filter(({ drop }) => !drop.chain.startsWith(OWN_CHAINS))

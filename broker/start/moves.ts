@@ -32,6 +32,7 @@ import { keepClusterNames } from "#broker/moves/cluster-names.ts";
 import type { ClusterReservations } from "#broker/moves/cluster-reservations.ts";
 import { type DepartureList, listDepartures } from "#broker/moves/departures.ts";
 import { addressFetcher } from "#broker/moves/fetch-address.ts";
+import { splitFloating } from "#broker/moves/floating-vms.ts";
 import { createFollower } from "#broker/moves/follow-guests.ts";
 import type { Joined } from "#broker/cluster/joined.ts";
 import type { LeaseMirror } from "#broker/cluster/lease-mirror.ts";
@@ -134,6 +135,7 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
       ...stranded.reports().filter((report) => !failed.some(([ip]) => ip === report.ip)),
     ];
   });
+  health.warn("floating", () => splitFloating(ledger, (ip) => isOfPool(pool, ip)));
   const follower = createFollower({
     follows: config.follow,
     fetch,

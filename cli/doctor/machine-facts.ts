@@ -16,7 +16,12 @@ import type { ApiClient } from "#api/client.ts";
 import type { NodeItem, StatusAnswer } from "#api/contract.ts";
 import type { Problem } from "#api/problems.ts";
 import { problemsOf } from "#cli/problem-text.ts";
-import { type FirewallDrop, firewallDrops, sampleGuests } from "#broker/offline/firewall-drops.ts";
+import {
+  type FirewallDrop,
+  firewallDrops,
+  pathsToMoved,
+  sampleGuests,
+} from "#broker/offline/firewall-drops.ts";
 import { goLeftovers } from "#broker/offline/go-leftovers.ts";
 import { type Config, searchPath } from "#config/load.ts";
 import { type DhcpListener, dhcpListeners } from "./dhcp-listeners.ts";
@@ -110,6 +115,10 @@ export async function gatherFacts(
       config.bridge,
       // Without a broker the rules of ours that let guests through may not stand yet.
       readiness.brokerState === "running" ? forwardingNode(pool.pool, uplinks) : undefined,
+      // With BGP, routers send to the node of the moved address.
+      readiness.brokerState === "running" && pool.pool && !config.bgp
+        ? pathsToMoved(config.bridge, pool.pool)
+        : [],
     ),
     goLeftovers: await leftoversOf(config.bridge, pool.pool),
     bridgeAddresses: exists

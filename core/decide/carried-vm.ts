@@ -46,10 +46,15 @@ export function decideLeave(ledger: Ledger, ip: Ip, carried: CarriedVm): Decisio
   const record = carried.record && ledger.vms.get(carried.record.name);
   if (record === undefined) return draft.decision(undefined);
   const { name, macs } = record;
+  const isFloating = ledger.reservations.floatingOf(name).length > 0;
+  const { mac = macs[0], since: at = 0 } = ledger.lease(ip) ?? {};
+  // `status` finds by this that a VM of a floating address has left.
+  if (isFloating && mac !== undefined)
+    draft.changes.push({ op: "put", record: { kind: "affinity", affinity: { mac, ip, at } } });
   const isNeeded =
-    macs.some((mac) => ledger.heldByGuest(mac).length + ledger.containersOfMac(mac).length > 0) ||
+    macs.some((one) => ledger.heldByGuest(one).length + ledger.containersOfMac(one).length > 0) ||
     reservationsOfVm(ledger, name).some((other) => other.ip !== ip) ||
-    ledger.reservations.floatingOf(name).length > 0;
+    isFloating;
   if (isNeeded) return draft.decision(undefined);
   // The name is this node's only evidence when the VM wakes here again.
   draft.changes.push(

@@ -58,7 +58,8 @@ function unproven(
   if (restarts !== undefined && (owner?.kind !== "container" || owner.containerId !== restarts))
     return `it is not the address of VM ${restarts}`;
   if (owner?.kind === "found" && lease?.state === "leased") return "an unknown host uses it";
-  if (hasPort) return `${follows ?? "its VM"} is still there`;
+  if (hasPort)
+    return `${follows ?? "its VM"} is still there, or a paused source QEMU keeps its tap`;
   return follows === undefined || hasJustLeft
     ? undefined
     : `${follows} has not just left: a stopped VM's address needs cocoon-net move`;

@@ -65,6 +65,11 @@ export const CLUSTER_PROBLEMS = {
     advice: "{first}if the VM no longer runs on {old}",
     run: MOVE,
   },
+  floating: {
+    what: "VM {name} cannot take over the floating address {ip}",
+    why: "the VM has moved to another node, and a floating address stays on its own",
+    advice: "migrate the VM back, or reserve the address for the VMs that remain",
+  },
   "page/store": { severity: "problem", what: "The store cannot be read", run: STORE_CHECK },
   "page/node-down": { severity: "problem", what: "{what}", run: "cocoon-net node show {node}" },
   "page/nodes-down": { severity: "problem", what: "{what}", run: "cocoon-net nodes" },

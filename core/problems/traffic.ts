@@ -45,6 +45,9 @@ export const TRAFFIC_PROBLEMS = {
     advice:
       "if other hosts should reach VMs, add a firewalld policy from their zone to the zone of {bridge}, with the ports that they need",
   },
+  "other firewalls/relayed": {
+    advice: "on your router, route each moved address to its VM's node, or turn on the setting bgp",
+  },
   "other firewalls/same": { advice: "the remedy above ends this too" },
 
   "host settings/sysctl": {
