@@ -1,7 +1,6 @@
 // Serves the read-only page and its one data route. Pages poll, so the server does no work while none is open.
 
 import { X509Certificate } from "node:crypto";
-import { once } from "node:events";
 import { type IncomingMessage, type Server, createServer } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import type { Socket } from "node:net";
@@ -9,6 +8,7 @@ import { type WebListener, isLoopback } from "#config/web-settings.ts";
 import { BrokerError, asError, hasCode, inWords } from "#core/errors.ts";
 import { refuseUnparsed } from "#io/http.ts";
 import { escapeControls } from "#core/printable.ts";
+import { listenOnPort } from "#io/listener.ts";
 import { hasToken, isOwnHost, readSecret, readToken } from "./access.ts";
 import { sharedResults } from "./shared-results.ts";
 import { MAX_ROWS, type Query, ROWS_STEP, type View } from "./view.ts";
@@ -50,7 +50,7 @@ export interface WebServer extends AsyncDisposable {
 type Reply = readonly [status: number, body: string, type?: string];
 
 export async function startWebServer(options: WebOptions): Promise<WebServer> {
-  const { host, port, tokenFile } = options;
+  const { host, tokenFile } = options;
   if (tokenFile !== undefined) await readToken(tokenFile);
   const { server, certificate } = await createListener(options);
   const warned = sharedResults<void>(60_000);
@@ -94,19 +94,17 @@ export async function startWebServer(options: WebOptions): Promise<WebServer> {
           .end(body),
       );
   });
-  await once(server.listen(port, host), "listening").catch((cause: unknown) => {
-    throw new BrokerError(
-      "system-failure",
-      `the web page cannot listen on ${host}:${port}: ${asError(cause).message}`,
-      {
+  const port = await listenOnPort(
+    server,
+    options,
+    (why) =>
+      new BrokerError("system-failure", `the web page cannot listen on ${why}`, {
         hint: "choose another --web-addr",
-      },
-    );
-  });
+      }),
+  );
   server.on("error", (error) => warn("failure", error.message));
-  const bound = server.address();
   return {
-    url: `${certificate ? "https" : "http"}://${host.includes(":") ? `[${host}]` : host}:${typeof bound === "object" ? bound?.port : port}/`,
+    url: `${certificate ? "https" : "http"}://${host.includes(":") ? `[${host}]` : host}:${port}/`,
     async [Symbol.asyncDispose]() {
       for (const socket of sockets) socket.destroy();
       await server[Symbol.asyncDispose]();

@@ -5,12 +5,11 @@ import { BrokerError, asError } from "#core/errors.ts";
 import { isJsonObject } from "#core/written-values.ts";
 import { MAX_BODY_BYTES } from "#api/contract.ts";
 import { readRequest } from "#io/http.ts";
+import { drained, sendText } from "#io/listener.ts";
 import { errorBody, errorStatus } from "./error-status.ts";
 
 /** How many characters of a list are gathered before they are handed to the socket. */
 const LIST_CHUNK_CHARACTERS = 64 * 1024;
-/** How long a reader of a list may leave the socket full before it is given up. */
-const DRAIN_LIMIT_MS = 10_000;
 
 /** Listeners are attached before this returns, so that a client may close after writing. */
 export const readBytes = (request: IncomingMessage): Promise<Buffer> =>
@@ -55,11 +54,7 @@ export function addWarnings(response: ServerResponse, warnings: readonly string[
 export function sendJson(response: ServerResponse, status: number, body: unknown): void {
   const warnings = warningsOf.get(response);
   const text = JSON.stringify(warnings && isJsonObject(body) ? { warnings, ...body } : body);
-  response.writeHead(status, {
-    "Content-Type": "application/json",
-    "Content-Length": Buffer.byteLength(text),
-  });
-  response.end(text);
+  sendText(response, status, "application/json", text);
 }
 
 /** Sends and waits until the kernel has all of it, or the client is gone. */
@@ -68,16 +63,6 @@ export async function sendWhole(response: ServerResponse, body: unknown): Promis
   response.once("finish", resolve).once("close", resolve);
   sendJson(response, 200, body);
   await promise;
-}
-
-export function sendText(
-  response: ServerResponse,
-  status: number,
-  type: string,
-  text: string,
-): void {
-  response.writeHead(status, { "Content-Type": type, "Content-Length": Buffer.byteLength(text) });
-  response.end(text);
 }
 
 /** Answers with an error; a body that was not read ends the connection, since what follows it cannot be told apart. */
@@ -133,21 +118,4 @@ export async function sendLists(
     chunk = "";
   }
   response.end(`${chunk}}`);
-}
-
-/** Waits until the reader has taken what was written; false when it is gone or takes too long. */
-async function drained(response: ServerResponse): Promise<boolean> {
-  return new Promise((resolve) => {
-    const settle = (taken: boolean) => {
-      clearTimeout(timer);
-      response.off("drain", onDrain);
-      response.off("close", onClose);
-      resolve(taken);
-    };
-    const onDrain = () => settle(true);
-    const onClose = () => settle(false);
-    const timer = setTimeout(onClose, DRAIN_LIMIT_MS);
-    response.once("drain", onDrain);
-    response.once("close", onClose);
-  });
 }

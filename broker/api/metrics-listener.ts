@@ -1,8 +1,8 @@
 // Prometheus metrics over TCP: GET /metrics and two health routes. The port is open to the network, so no answer holds a name or a reason.
 
-import { once } from "node:events";
-import { BrokerError, asError, toBrokerError } from "#core/errors.ts";
-import { sendJson, sendText } from "./exchange.ts";
+import { BrokerError, toBrokerError } from "#core/errors.ts";
+import { closeServer, listenOnPort, sendText } from "#io/listener.ts";
+import { sendJson } from "./exchange.ts";
 import { type Limits, createLimitedServer } from "./limits.ts";
 
 const LIMITS: Limits = {
@@ -56,24 +56,15 @@ export async function startMetricsListener(options: {
       },
     );
   });
-  const { host, port } = options;
-  server.listen({ port, ...(host === "" ? {} : { host }) });
-  await once(server, "listening").catch((cause: unknown) => {
-    const message = `metrics cannot be served on ${host}:${port}: ${asError(cause).message}`;
-    throw new BrokerError("system-failure", message, {
-      hint: 'choose another address with --metrics-addr, or --metrics-addr "" for none',
-      cause,
-    });
-  });
+  const port = await listenOnPort(
+    server,
+    options,
+    (why, cause) =>
+      new BrokerError("system-failure", `metrics cannot be served on ${why}`, {
+        hint: 'choose another address with --metrics-addr, or --metrics-addr "" for none',
+        cause,
+      }),
+  );
   server.on("error", (error) => options.onError(toBrokerError(error)));
-  const address = server.address();
-  return {
-    port: typeof address === "object" && address !== null ? address.port : port,
-    async [Symbol.asyncDispose]() {
-      await new Promise<void>((resolve) => {
-        server.close(() => resolve());
-        server.closeAllConnections();
-      });
-    },
-  };
+  return { port, [Symbol.asyncDispose]: () => closeServer(server, 0) };
 }

@@ -1,11 +1,11 @@
 // The broker's API: HTTP/1.1 on a Unix socket that only root may open.
 
-import type { IncomingMessage, Server, ServerResponse } from "node:http";
+import type { IncomingMessage, ServerResponse } from "node:http";
 import * as z from "zod/mini";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import { MAX_BODY_BYTES, confirmRequest, fsckRequest, labelRequest } from "#api/contract.ts";
 import { type EventStreams, createEventStreams } from "#api/event-stream.ts";
-import { bodyTooLarge, sendError, sendJson, sendLists, sendText, sendWhole } from "./exchange.ts";
+import { bodyTooLarge, sendError, sendJson, sendLists, sendWhole } from "./exchange.ts";
 import type { ApiHandlers, ForgetWish } from "./handlers.ts";
 import { type Limits, createLimitedServer } from "./limits.ts";
 import {
@@ -19,6 +19,7 @@ import { switchOf } from "./request-keys.ts";
 import { type RouteMatch, findRoute, routes } from "./routes.ts";
 import { readIp } from "./vm-input.ts";
 import { listenOnSocket } from "#api/socket-file.ts";
+import { closeServer, sendText } from "#io/listener.ts";
 
 /** The plugin treats a refused connection like a broker that is down, and confirms on the idle connection of its call. */
 const LIMITS: Limits = {
@@ -60,7 +61,7 @@ export async function startApiServer(options: {
     async [Symbol.asyncDispose]() {
       streams.close();
       remove();
-      await close(server);
+      await closeServer(server, CLOSE_LIMIT_MS);
     },
   };
 }
@@ -229,16 +230,5 @@ function wishOf(query: URLSearchParams): ForgetWish {
   if (/^[0-9]{1,15}$/.test(text)) return { sequence: Number(text), force };
   throw new BrokerError("invalid-request", "`sequence` is not a number", {
     hint: "take it from the lease, or leave it out",
-  });
-}
-
-async function close(server: Server): Promise<void> {
-  await new Promise<void>((resolve) => {
-    const force = setTimeout(() => server.closeAllConnections(), CLOSE_LIMIT_MS);
-    server.close(() => {
-      clearTimeout(force);
-      resolve();
-    });
-    server.closeIdleConnections();
   });
 }

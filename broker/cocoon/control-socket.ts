@@ -9,6 +9,7 @@ import { asksDryRun, entriesOfBody } from "#core/dry-run.ts";
 import { asError, inWords } from "#core/errors.ts";
 import { SECOND } from "#core/time.ts";
 import { readRequest } from "#io/http.ts";
+import { closeServer } from "#io/listener.ts";
 
 const PREFIX = "/v1/leases/";
 const MAX_CONNECTIONS = 1_024;
@@ -42,9 +43,7 @@ export async function openControlSocket(options: ControlSocketOptions): Promise<
   return {
     async [Symbol.asyncDispose]() {
       remove();
-      const force = setTimeout(() => server.closeAllConnections(), SECOND);
-      await server[Symbol.asyncDispose]();
-      clearTimeout(force);
+      await closeServer(server, SECOND);
     },
   };
 }

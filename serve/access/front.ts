@@ -3,6 +3,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type EventStreams } from "#api/event-stream.ts";
 import { type BrokerError, toBrokerError } from "#core/errors.ts";
+import { sendText } from "#io/listener.ts";
 import type { Admission, Asked } from "./admission.ts";
 import type { Caller } from "./caller.ts";
 import { type Credentials, identify } from "./identify.ts";
@@ -95,14 +96,14 @@ async function answerAboutServer(
   const [path, query = ""] = url.split("?", 2);
   switch (path) {
     case "/livez":
-      sendText(response, 200, "ok");
+      sendPlain(response, 200, "ok");
       return true;
     case "/healthz":
     case "/readyz": {
       const why = await parts.unready();
       // Where the store lies is not for tenants.
-      if (why === undefined) sendText(response, 200, "ok");
-      else sendText(response, 503, caller.project === undefined ? why : "not ready");
+      if (why === undefined) sendPlain(response, 200, "ok");
+      else sendPlain(response, 503, caller.project === undefined ? why : "not ready");
       return true;
     }
     case "/metrics":
@@ -110,7 +111,7 @@ async function answerAboutServer(
       // Both tell of every project.
       if (caller.project !== undefined)
         refuse(response, 404, `${path} is for operators and readers`);
-      else if (path === "/metrics") sendText(response, 200, await parts.metrics.text());
+      else if (path === "/metrics") sendPlain(response, 200, await parts.metrics.text());
       else parts.events.open(response, new URLSearchParams(query).get("replay") === "1");
       return true;
     default:
@@ -118,10 +119,5 @@ async function answerAboutServer(
   }
 }
 
-function sendText(response: ServerResponse, code: number, text: string): void {
-  response.writeHead(code, {
-    "Content-Type": "text/plain; version=0.0.4; charset=utf-8",
-    "Content-Length": Buffer.byteLength(text),
-  });
-  response.end(text);
-}
+const sendPlain = (response: ServerResponse, code: number, text: string): void =>
+  sendText(response, code, "text/plain; version=0.0.4; charset=utf-8", text);

@@ -1,13 +1,13 @@
 // The sockets of the server: one for this machine's root, one with TLS for the others; and how both end without losing an answer.
 
-import { once } from "node:events";
 import { type Server, type ServerOptions, type ServerResponse, createServer } from "node:http";
 import { createServer as createTlsServer } from "node:https";
-import type { Server as NetServer, Socket } from "node:net";
+import type { Socket } from "node:net";
 import { type SocketOwner, listenOnSocket } from "#api/socket-file.ts";
-import { BrokerError, asError } from "#core/errors.ts";
+import { BrokerError } from "#core/errors.ts";
 import { SECOND } from "#core/time.ts";
 import { refuseUnparsed } from "#io/http.ts";
+import { closeServer, listenOnPort } from "#io/listener.ts";
 import { Bag } from "./bag.ts";
 import type { Listener } from "./front.ts";
 import {
@@ -77,16 +77,15 @@ export async function startListeners(asked: {
   }
   tls?.on("connection", (socket: Socket) => asked.strangers.enter(socket));
   // TLS first: whoever finds the socket finds a server that is whole.
-  if (tls !== undefined && asked.tls !== undefined) await listen(tls, asked.tls);
+  const port = tls && asked.tls && (await listenOnPort(tls, asked.tls, cannotListen));
   const removeFile = await listenOnSocket(local, asked.socket, owner).catch((error: unknown) => {
     tls?.close();
     throw error;
   });
   for (const server of servers)
     server.on("error", ({ message }) => asked.trouble(new BrokerError("system-failure", message)));
-  const address = tls?.address();
   return {
-    port: typeof address === "object" && address !== null ? address.port : undefined,
+    port,
     secure: (trust) => tls?.setSecureContext(secureOptions(trust)),
     async drain() {
       draining = true;
@@ -113,24 +112,14 @@ const secureOptions = ({ server, ca }: Trust) => ({
   minVersion: "TLSv1.2" as const,
 });
 
-async function listen(
-  server: NetServer,
-  { host, port }: { host: string; port: number },
-): Promise<void> {
-  server.listen({ port, ...(host === "" ? {} : { host }) });
-  await once(server, "listening").catch((cause: unknown) => {
-    const message = `cannot listen on ${host}:${port}: ${asError(cause).message}`;
-    throw new BrokerError("system-failure", message, {
-      hint: 'choose another address with --listen, or --listen "" for the socket alone',
-      cause,
-    });
+const cannotListen = (why: string, cause: Error): BrokerError =>
+  new BrokerError("system-failure", `cannot listen on ${why}`, {
+    hint: 'choose another address with --listen, or --listen "" for the socket alone',
+    cause,
   });
-}
 
 async function end(server: Server): Promise<void> {
   const idle = setInterval(() => server.closeIdleConnections(), CLOSE_IDLE_EVERY);
-  const force = setTimeout(() => server.closeAllConnections(), DRAIN_LIMIT);
-  await new Promise<void>((resolve) => void server.close(() => resolve()));
+  await closeServer(server, DRAIN_LIMIT);
   clearInterval(idle);
-  clearTimeout(force);
 }

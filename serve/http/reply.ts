@@ -1,10 +1,8 @@
 // Answers as they go over the wire; a long one waits for its reader.
 
 import type { ServerResponse } from "node:http";
+import { MAX_STALL_MS, drained } from "#io/listener.ts";
 import { type StatusError, statusBody } from "./status.ts";
-
-/** How long a reader may leave his socket full. */
-const MAX_STALL_MS = 10_000;
 
 export const sendJson = (response: ServerResponse, code: number, body: object): void =>
   sendText(response, code, JSON.stringify(body));
@@ -32,20 +30,6 @@ export function sendStatus(response: ServerResponse, error: StatusError): void {
 export async function write(response: ServerResponse, text: string): Promise<boolean> {
   if (response.destroyed || response.writableEnded) return false;
   return response.write(text) || drained(response);
-}
-
-function drained(response: ServerResponse): Promise<boolean> {
-  return new Promise((resolve) => {
-    const settle = (isTaken: boolean) => {
-      clearTimeout(timer);
-      response.off("drain", onDrain).off("close", onClose);
-      resolve(isTaken);
-    };
-    const onDrain = () => settle(true);
-    const onClose = () => settle(false);
-    const timer = setTimeout(onClose, MAX_STALL_MS);
-    response.once("drain", onDrain).once("close", onClose);
-  });
 }
 
 /** Ends with a last word, whether the reader takes it or not. */
