@@ -1,8 +1,8 @@
 // Reads and replaces the pools, claims, allocations and VIPs of a central store. The keys of the cluster's nodes are not touched.
 
 import { BrokerError } from "#core/errors.ts";
-import { outermostOf } from "#core/ipam/cluster-pools.ts";
 import { SECOND } from "#core/time.ts";
+import { outermost } from "#core/address/prefix.ts";
 import type { CentralStore } from "./central-store.ts";
 import { parseBlock } from "./keys.ts";
 import { refuseOverlap } from "./pools-apart.ts";
@@ -79,12 +79,12 @@ export async function checkAgainstCluster(
   const blocks = config !== undefined && "value" in config ? [...config.value.parents] : [];
   for await (const { entries } of pagesOf(store, keys.blocks()))
     blocks.push(...entries.flatMap(({ key }) => parseBlock(key.slice(keys.blocks().length)) ?? []));
-  const outermost = outermostOf(blocks);
+  const outer = outermost(blocks);
   const pools = [...records].filter(([key]) => key.startsWith("pools/"));
   refuseOverlap(
     pools.map(([key, value]) => ({ name: key.slice("pools/".length), value })),
-    outermost,
-    claimsAmong(records, outermost),
+    outer,
+    claimsAmong(records, outer),
   );
 }
 

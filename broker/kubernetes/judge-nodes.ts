@@ -1,14 +1,9 @@
 // What the cluster's Nodes mean for this node: whether its subnet is still its own, its peers, and its warnings. Pure.
 
 import type { KubernetesNode } from "#api/kubernetes-nodes.ts";
-import {
-  type Prefix,
-  containsPrefix,
-  formatPrefix,
-  overlaps,
-  prefixSize,
-} from "#core/address/prefix.ts";
+import { type Prefix, formatPrefix, overlaps } from "#core/address/prefix.ts";
 import type { PeerList } from "#core/cluster/peer-routes.ts";
+import { coverOf } from "#core/address/span.ts";
 
 type Nodes = ReadonlyMap<string, KubernetesNode>;
 
@@ -62,7 +57,8 @@ export function peersOf(nodes: Nodes, own: string): PeerList {
     agent === "virtual-kubelet" ||
     (agent === "unknown" && address !== undefined && hostAddresses.has(address));
   return {
-    ranges: merged(all.flatMap(({ podCidr }) => podCidr ?? [])),
+    // Each range becomes a firewall rule.
+    ranges: coverOf(all.flatMap(({ podCidr }) => podCidr ?? [])),
     self: nodes.get(own)?.address,
     peers: all
       .filter((node) => node.name !== own && !isVirtual(node))
@@ -71,25 +67,3 @@ export function peersOf(nodes: Nodes, own: string): PeerList {
       ),
   };
 }
-
-/** The fewest prefixes that cover exactly these. Each one becomes a firewall rule. */
-function merged(prefixes: readonly Prefix[]): readonly Prefix[] {
-  const result: Prefix[] = [];
-  const sorted = prefixes.toSorted((a, b) => Number(a.base - b.base) || a.length - b.length);
-  for (let next of sorted) {
-    let last = result.at(-1);
-    if (last !== undefined && containsPrefix(last, next)) continue;
-    while (last !== undefined && areHalves(last, next)) {
-      next = { ...last, length: last.length - 1 };
-      result.pop();
-      last = result.at(-1);
-    }
-    result.push(next);
-  }
-  return result;
-}
-
-const areHalves = (low: Prefix, high: Prefix): boolean =>
-  low.length === high.length &&
-  low.base % (2n * prefixSize(low)) === 0n &&
-  low.base + prefixSize(low) === high.base;

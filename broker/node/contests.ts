@@ -1,6 +1,7 @@
 // Finds the items that another program undoes again and again. They are reported, and repaired as promptly as any other.
 
 import { MINUTE, type Millis } from "#core/time.ts";
+import { BoundedMap } from "#core/bounded-map.ts";
 
 /** This many repairs in a row show that another program changes the item. */
 const REPAIRS = 3;
@@ -25,7 +26,7 @@ interface Series {
 }
 
 export function createContests(now: () => Millis): Contests {
-  const items = new Map<string, Series>();
+  const items = new BoundedMap<string, Series>(ITEM_LIMIT);
   const isContested = (item: string): boolean => now() < (items.get(item)?.reportedUntil ?? 0);
   return {
     current: () => [...items.keys()].filter(isContested),
@@ -34,10 +35,7 @@ export function createContests(now: () => Millis): Contests {
       const pause = now() - (before?.last ?? -Infinity);
       const repairs = pause > LONGEST_PAUSE ? 1 : (before?.repairs ?? 0) + 1;
       const reportedUntil = repairs < REPAIRS ? 0 : now() + Math.max(SHORTEST_REPORT, 2 * pause);
-      items.delete(item);
       items.set(item, { repairs, last: now(), reportedUntil });
-      const oldest = items.size > ITEM_LIMIT ? items.keys().next().value : undefined;
-      if (oldest !== undefined) items.delete(oldest);
       return !wasContested && isContested(item);
     },
   };

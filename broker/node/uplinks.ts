@@ -1,7 +1,8 @@
 // Packets of a secondary NIC's addresses leave by that NIC: a source rule and a table for each, as data.
 
-import { type Ip, type Mac, ip, ipToNumber } from "#core/address/address.ts";
-import { type Prefix, containsPrefix, formatPrefix } from "#core/address/prefix.ts";
+import { type Ip, type Mac, ip } from "#core/address/address.ts";
+import { type Prefix, containsPrefix, formatPrefix, singlePrefix } from "#core/address/prefix.ts";
+import { coverOf as coverOfBlocks } from "#core/address/span.ts";
 
 /** A secondary NIC that is here, and what it brings. */
 export interface Uplink {
@@ -188,23 +189,5 @@ const keyOf = (item: UplinkItem): string =>
   );
 
 /** The fewest IPv4 blocks that hold exactly these addresses: every packet passes all rules. */
-export function coverOf(addresses: readonly Ip[]): readonly Prefix[] {
-  const values = [...new Set(addresses.map(ipToNumber))].toSorted((one, other) =>
-    one < other ? -1 : 1,
-  );
-  const blocks: Prefix[] = [];
-  for (let at = 0; at < values.length;) {
-    const base = values[at] ?? 0n;
-    let bits = 0;
-    while (bits < 32 && fits(values, at, base, bits + 1)) bits++;
-    blocks.push({ family: 4, base, length: 32 - bits });
-    at += 2 ** bits;
-  }
-  return blocks;
-}
-
-/** Whether the 2^bits values from `at` on are the aligned block at `base`. */
-function fits(values: readonly bigint[], at: number, base: bigint, bits: number): boolean {
-  const size = 1n << BigInt(bits);
-  return base % size === 0n && values[at + Number(size) - 1] === base + size - 1n;
-}
+export const coverOf = (addresses: readonly Ip[]): readonly Prefix[] =>
+  coverOfBlocks(addresses.map(singlePrefix));

@@ -12,6 +12,7 @@ import { lostRuleReports } from "./lost-rule-reports.ts";
 import type { NodeKeeperOptions } from "./node-keeper.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
+import { BoundedMap } from "#core/bounded-map.ts";
 
 /** Items whose last state status shows; the oldest give way. */
 const MAX_ITEMS = 256;
@@ -27,13 +28,8 @@ export function nodeReports(
   containerAt: (port: number) => Promise<ContainerLease | undefined>,
   ledger?: Pick<Ledger, "leases" | "holders">,
 ): Reports {
-  const items = new Map<string, NodeItem>();
-  const keep = (item: NodeItem) => {
-    items.delete(item.item);
-    items.set(item.item, item);
-    const oldest = items.keys().next().value;
-    if (items.size > MAX_ITEMS && oldest !== undefined) items.delete(oldest);
-  };
+  const items = new BoundedMap<string, NodeItem>(MAX_ITEMS);
+  const keep = (item: NodeItem): void => void items.set(item.item, item);
   let moved: NodeReport["moved"];
   let contests = (): readonly string[] => [];
   health.warn("setup", () => [

@@ -7,6 +7,7 @@ import { isAbout } from "#api/history.ts";
 import { meaningsOf } from "#core/address/address.ts";
 import type { NodeReader } from "#broker/offline/stored-node.ts";
 import { nameOf, selectLeases } from "#cli/leases/lease-table.ts";
+import { listFirst } from "#core/first-few.ts";
 
 const MAX_SIMILAR = 5;
 const IFF_UP = 1;
@@ -33,10 +34,7 @@ function similarNames(matches: readonly LeaseAnswer[], subject: string): readonl
   const names = matches
     .flatMap((lease) => (lease.state === "leased" && nameOf(lease)) || [])
     .filter((name) => name.toLowerCase().includes(subject.toLowerCase()));
-  const more = names.length > MAX_SIMILAR ? ` and ${names.length - MAX_SIMILAR} more` : "";
-  return names.length === 0
-    ? []
-    : [`similar holders: ${names.slice(0, MAX_SIMILAR).join(", ")}${more}`];
+  return names.length === 0 ? [] : [`similar holders: ${listFirst(names, MAX_SIMILAR)}`];
 }
 
 /** Empty unless the host has a link of this name. */

@@ -83,6 +83,21 @@ export function overlaps(one: Prefix, other: Prefix): boolean {
   return containsPrefix(one, other) || containsPrefix(other, one);
 }
 
+/** IPv4 first, then by address. A prefix comes before those within it. */
+export const comparePrefixes = (one: Prefix, other: Prefix): number =>
+  one.family - other.family || Number(one.base - other.base) || one.length - other.length;
+
+/** In ascending order, without those that lie within another. */
+export function outermost(prefixes: readonly Prefix[]): readonly Prefix[] {
+  // Two prefixes are nested or apart, so in this order one that lies within another lies within the last one kept.
+  const outer: Prefix[] = [];
+  for (const prefix of prefixes.toSorted(comparePrefixes)) {
+    const before = outer.at(-1);
+    if (before === undefined || !containsPrefix(before, prefix)) outer.push(prefix);
+  }
+  return outer;
+}
+
 /** The netmask as an address, for example 255.255.255.0. */
 export function netmask(prefix: Prefix): Ip {
   const bits = BigInt(familyBits(prefix.family));

@@ -15,6 +15,7 @@ import {
   containsPrefix,
   formatPrefix,
   hasHostBits,
+  outermost,
   parsePrefix,
   prefixAddress,
   prefixLast,
@@ -226,18 +227,4 @@ function parseExclude(texts: readonly string[], subnet: Prefix): readonly Prefix
     blocks.push(block);
   }
   return blocks;
-}
-
-/** In ascending order, without those that lie within another. */
-function outermost(prefixes: readonly Prefix[]): readonly Prefix[] {
-  const ordered = prefixes.toSorted((one, other) =>
-    one.base === other.base ? one.length - other.length : one.base < other.base ? -1 : 1,
-  );
-  // Two prefixes are nested or apart, so in this order one that lies within another lies within the last one kept.
-  const outer: Prefix[] = [];
-  for (const prefix of ordered) {
-    const before = outer.at(-1);
-    if (before === undefined || !containsPrefix(before, prefix)) outer.push(prefix);
-  }
-  return outer;
 }

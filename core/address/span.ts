@@ -1,13 +1,15 @@
 // Runs of neighbouring addresses of one family: joined, cut, and covered by blocks.
 
 import { type Family, familyBits } from "./address.ts";
-import type { Prefix } from "./prefix.ts";
+import { type Prefix, prefixLast } from "./prefix.ts";
 
 /** Inclusive at both ends. */
 export interface Span {
   readonly first: bigint;
   readonly last: bigint;
 }
+
+export const spanOf = (block: Prefix): Span => ({ first: block.base, last: prefixLast(block) });
 
 /** The same addresses as runs that are apart, in ascending order. */
 export function joined(spans: readonly Span[]): readonly Span[] {
@@ -62,3 +64,11 @@ export function* blocksOf(family: Family, { first, last }: Span): Generator<Pref
     base += 1n << BigInt(host);
   }
 }
+
+/** The fewest blocks that hold exactly the addresses of these, in ascending order. */
+export const coverOf = (blocks: readonly Prefix[]): readonly Prefix[] =>
+  ([4, 6] as const).flatMap((family) =>
+    joined(blocks.filter((block) => block.family === family).map(spanOf)).flatMap((span) => [
+      ...blocksOf(family, span),
+    ]),
+  );

@@ -3,6 +3,7 @@
 import { type Ip, familyBits, ipFamily } from "#core/address/address.ts";
 import {
   type Prefix,
+  comparePrefixes,
   containsPrefix,
   formatPrefix,
   isSingle,
@@ -56,10 +57,7 @@ export function conflictOf(
 export function overlapsAmong<Held extends { readonly prefix: Prefix }>(
   blocks: readonly Held[],
 ): readonly (readonly [Held, Held])[] {
-  const sorted = blocks.toSorted(
-    ({ prefix: one }, { prefix: other }) =>
-      one.family - other.family || Number(one.base - other.base) || one.length - other.length,
-  );
+  const sorted = blocks.toSorted((one, other) => comparePrefixes(one.prefix, other.prefix));
   const found: (readonly [Held, Held])[] = [];
   let around: Held | undefined;
   for (const block of sorted) {

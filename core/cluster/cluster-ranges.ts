@@ -4,12 +4,12 @@ import {
   type Prefix,
   containsPrefix,
   formatPrefix,
+  outermost,
   overlaps,
   prefixAddress,
   prefixOf,
 } from "#core/address/prefix.ts";
 import { type SubnetFault, subnetFault } from "#core/address/node-subnet.ts";
-import { overlapsAmong } from "./block-index.ts";
 import type { ClusterRanges } from "./choose-subnet.ts";
 import type { Block } from "./membership.ts";
 
@@ -70,12 +70,6 @@ export function useOfRanges(
 
 const wholeBlock = (prefix: Prefix, length: number): Prefix =>
   prefix.length > length ? prefixOf(prefixAddress(prefix), length) : prefix;
-
-function outermost(prefixes: readonly Prefix[]): readonly Prefix[] {
-  const blocks = prefixes.map((prefix) => ({ prefix }));
-  const inner = new Set(overlapsAmong(blocks).map(([, block]) => block));
-  return blocks.filter((block) => !inner.has(block)).map(({ prefix }) => prefix);
-}
 
 /** Blocks that were where nodes belong before, and would not be after. */
 export const strandedBy = (

@@ -1,13 +1,7 @@
 // The cluster's ranges as a pool, and each node's block as a child of it: read here, and written by the nodes alone.
 
-import {
-  type Prefix,
-  containsPrefix,
-  formatPrefix,
-  prefixLast,
-  prefixSize,
-} from "#core/address/prefix.ts";
-import { joined, without } from "#core/address/span.ts";
+import { type Prefix, formatPrefix, prefixSize } from "#core/address/prefix.ts";
+import { joined, spanOf, without } from "#core/address/span.ts";
 import type { Identity } from "./identity.ts";
 import { nameOfFamily } from "./layout.ts";
 import type { Condition, Metadata, NodeStatus, ObjectOf } from "./objects.ts";
@@ -85,21 +79,6 @@ export function clusterPool(
     status: poolStatus(new PoolSpace(layout, taken), held, undefined, conditions),
   };
 }
-
-/** Without the blocks that lie in another one. */
-export function outermostOf(blocks: readonly Prefix[]): readonly Prefix[] {
-  const found: Prefix[] = [];
-  for (const block of blocks.toSorted(
-    (one, other) =>
-      one.family - other.family || Number(one.base - other.base) || one.length - other.length,
-  )) {
-    const last = found.at(-1);
-    if (last === undefined || !containsPrefix(last, block)) found.push(block);
-  }
-  return found;
-}
-
-const spanOf = (block: Prefix) => ({ first: block.base, last: prefixLast(block) });
 
 const metadataOf = (name: string, uid: string, generation: number): Metadata => ({
   name,

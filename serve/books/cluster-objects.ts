@@ -11,7 +11,7 @@ import {
   readNode,
 } from "#cluster/records.ts";
 import { parseIp } from "#core/address/address.ts";
-import { type Prefix, containsIp } from "#core/address/prefix.ts";
+import { type Prefix, containsIp, outermost } from "#core/address/prefix.ts";
 import { type Change, type Identity, poolAt } from "#core/ipam/identity.ts";
 import {
   CLUSTER_POOL,
@@ -19,7 +19,6 @@ import {
   clusterPool,
   nodeObject,
   nodePool,
-  outermostOf,
 } from "#core/ipam/cluster-pools.ts";
 
 interface Known {
@@ -73,7 +72,7 @@ export class ClusterObjects {
     this.#isPoolTouched = false;
     const blocks = this.#nodes.values().flatMap((node) => node.blocks.values());
     const prefixes = [...blocks].map(({ prefix }) => prefix);
-    this.blocks = outermostOf([...(this.#config?.parents ?? []), ...prefixes]);
+    this.blocks = outermost([...(this.#config?.parents ?? []), ...prefixes]);
     yield this.#config === undefined
       ? poolAt("", CLUSTER_POOL)
       : { ...poolAt("", CLUSTER_POOL), object: clusterPool(this.#config, prefixes) };
