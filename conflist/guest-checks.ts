@@ -2,11 +2,12 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import * as z from "zod/mini";
 import { parseIp } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
-import { parseJson } from "#core/parse-json.ts";
 import { readBounded } from "#state/read-bounded.ts";
 import { replaceFile } from "#state/replace-file.ts";
+import { readJsonFile } from "#state/json-file.ts";
 import { type GuestChecks, guestNetwork } from "./conflist.ts";
 import { MAX_CONFLIST_BYTES } from "./write.ts";
 
@@ -38,13 +39,38 @@ type GuardPath =
 
 const MAX_BYTES = 4_096;
 
+const isSet = z.pipe(
+  z.optional(z.unknown()),
+  z.transform((value) => value === true || undefined),
+);
+/** The keys of guards.json, in the order in which they are written. */
+const schema = z.object({
+  guestIsolation: z.union([z.boolean(), z.literal("strict")]),
+  guestMacCheck: z.boolean(),
+  firstTakeover: z.catch(z.boolean(), false),
+  allowMetadata: z.optional(z.boolean()),
+  metadataAddress: z.optional(z.array(z.string().check(z.refine(parseIp)))),
+  plainPortsOpen: isSet,
+  keepsPoolDrops: isSet,
+});
+
+const damaged = (path: string): BrokerError =>
+  new BrokerError(
+    "invalid-config",
+    `${path} is damaged: it must be JSON with guestIsolation and guestMacCheck`,
+    {
+      hint: "delete the file, then start the broker once with the --guest-isolation and --guest-mac-check that you want",
+    },
+  );
+
 /** Flags come first, then guards.json, then the conflist of an earlier version. A new node gets both guards. */
 export async function chooseGuestChecks(config: GuardConfig): Promise<GuardSettings> {
-  const before = (await readStored(config.guardsPath)) ?? (await inherited(config));
+  const path = config.guardsPath;
+  const before =
+    (await readJsonFile(path, schema, MAX_BYTES, () => damaged(path))) ?? (await inherited(config));
   // A broker of release 0.2.0 or later leaves at least one of these three.
   const isEarlier =
-    before.allowMetadata === undefined &&
-    ![config.guestMtuPath, config.hostsPath].some((path) => existsSync(path));
+    before.allowMetadata === undefined && ![config.guestMtuPath, config.hostsPath].some(existsSync);
   return {
     guestIsolation: config.guestIsolation ?? before.guestIsolation,
     guestMacCheck: config.guestMacCheck ?? before.guestMacCheck,
@@ -57,61 +83,10 @@ export async function chooseGuestChecks(config: GuardConfig): Promise<GuardSetti
 }
 
 /** Call it before the ledger is created and before the conflist is rewritten: both change what would be inherited. */
-export async function storeGuestChecks(
-  path: string,
-  {
-    guestIsolation,
-    guestMacCheck,
-    firstTakeover,
-    allowMetadata,
-    metadataAddress,
-    plainPortsOpen,
-    keepsPoolDrops,
-  }: GuardSettings,
-): Promise<void> {
-  const text = `${JSON.stringify({ guestIsolation, guestMacCheck, firstTakeover, allowMetadata, metadataAddress, plainPortsOpen, keepsPoolDrops }, undefined, 2)}\n`;
+export async function storeGuestChecks(path: string, settings: GuardSettings): Promise<void> {
+  const text = `${JSON.stringify(settings, Object.keys(schema.shape), 2)}\n`;
   if ((await readBounded(path, MAX_BYTES)) !== text) await replaceFile(path, text, 0o644);
 }
-
-async function readStored(path: string): Promise<GuardSettings | undefined> {
-  const text = await readBounded(path, MAX_BYTES);
-  if (text === undefined) return undefined;
-  const {
-    guestIsolation,
-    guestMacCheck,
-    firstTakeover,
-    allowMetadata,
-    metadataAddress,
-    plainPortsOpen,
-    keepsPoolDrops,
-  } = fieldsOf(text);
-  if (
-    (typeof guestIsolation === "boolean" || guestIsolation === "strict") &&
-    typeof guestMacCheck === "boolean" &&
-    (typeof allowMetadata === "boolean" || allowMetadata === undefined) &&
-    (metadataAddress === undefined || isAddressList(metadataAddress))
-  )
-    return {
-      guestIsolation,
-      guestMacCheck,
-      firstTakeover: firstTakeover === true,
-      plainPortsOpen: plainPortsOpen === true || undefined,
-      allowMetadata,
-      metadataAddress,
-      keepsPoolDrops: keepsPoolDrops === true || undefined,
-    };
-  throw new BrokerError(
-    "invalid-config",
-    `${path} is damaged: it must be JSON with guestIsolation and guestMacCheck`,
-    {
-      hint: "delete the file, then start the broker once with the --guest-isolation and --guest-mac-check that you want",
-    },
-  );
-}
-
-const isAddressList = (value: unknown): value is string[] =>
-  Array.isArray(value) &&
-  value.every((one) => typeof one === "string" && parseIp(one) !== undefined);
 
 async function inherited({
   cniConfDir,
@@ -138,11 +113,7 @@ async function inherited({
 
 /** Undefined if the file is missing or damaged. The broker writes it again and reports if it cannot. */
 async function readBridgePlugin(path: string): Promise<Record<string, unknown> | undefined> {
-  const { plugins } = fieldsOf(
-    (await readBounded(path, MAX_CONFLIST_BYTES).catch(() => undefined)) ?? "",
-  );
-  const listed = Array.isArray(plugins) ? (plugins as (Record<string, unknown> | null)[]) : [];
-  return listed.find((plugin) => plugin?.["type"] === "bridge") ?? undefined;
+  const conflist = z.object({ plugins: z.array(z.catch(z.looseObject({}), {})) });
+  const found = await readJsonFile(path, conflist, MAX_CONFLIST_BYTES).catch(() => undefined);
+  return found?.plugins.find((plugin) => plugin["type"] === "bridge");
 }
-
-const fieldsOf = (text: string): Record<string, unknown> => ({ ...(parseJson(text) as object) });

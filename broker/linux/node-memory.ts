@@ -2,17 +2,13 @@
 
 import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeSync } from "node:fs";
 import { dirname } from "node:path";
+import * as z from "zod/mini";
 import { parseMac } from "#core/address/address.ts";
 import { BrokerError, asError, inWords } from "#core/errors.ts";
 import { parseJson } from "#core/parse-json.ts";
-import { isJsonObject } from "#core/written-values.ts";
-import {
-  NODE_TABLES,
-  type NodeMemory,
-  type NodeMemoryFile,
-  type TakenOver,
-} from "#broker/node/machine.ts";
+import { NODE_TABLES, type NodeMemory, type NodeMemoryFile } from "#broker/node/machine.ts";
 import { readBoundedSync } from "#state/read-bounded.ts";
+import { syncFolder } from "#state/replace-file.ts";
 
 export interface Warnings {
   warn(about: string, message: string): void;
@@ -20,6 +16,17 @@ export interface Warnings {
 
 /** A few dozen settings and a table or two. */
 const MAX_BYTES = 1_048_576;
+
+/** A damaged part is left out, so that teardown still restores the others. */
+const schema = z.object({
+  bootId: z.string(),
+  sysctls: z.record(z.string(), z.unknown()),
+  takenOver: z.catch(
+    z.optional(z.object({ index: z.number(), mtu: z.number(), mac: z.catch(z.string(), "") })),
+    undefined,
+  ),
+  newTables: z.catch(z.array(z.unknown()), []),
+});
 
 /**
  * After a reboot the kernel has its own values again, and what was remembered no longer counts. Nor does it when the
@@ -31,8 +38,9 @@ export function openNodeMemory(path: string, bootId: string, health?: Warnings):
   try {
     memory = read(path);
   } catch (thrown) {
-    if (health === undefined) throw thrown;
-    health.warn("node.json", inWords(thrown));
+    const error = failure("read", path, thrown);
+    if (health === undefined) throw error;
+    health.warn("node.json", inWords(error));
   }
   if (memory?.bootId !== bootId) memory = undefined;
   return {
@@ -53,46 +61,24 @@ export function openNodeMemory(path: string, bootId: string, health?: Warnings):
 }
 
 function read(path: string): NodeMemory | undefined {
-  let content: string | undefined;
-  try {
-    content = readBoundedSync(path, MAX_BYTES);
-  } catch (thrown) {
-    throw failure("read", path, thrown);
-  }
-  if (content === undefined) return undefined;
-  const parsed = parse(content);
-  if (parsed !== undefined) return parsed;
-  throw failure("read", path, new Error("it is not what the broker writes"));
-}
-
-function parse(content: string): NodeMemory | undefined {
-  const value = parseJson(content);
-  if (
-    !isJsonObject(value) ||
-    typeof value["bootId"] !== "string" ||
-    !isJsonObject(value["sysctls"])
-  )
-    return undefined;
-  const { bootId, takenOver, newTables } = value;
+  const text = readBoundedSync(path, MAX_BYTES);
+  if (text === undefined) return undefined;
+  const { data } = z.safeParse(schema, parseJson(text));
+  if (data === undefined) throw new Error("it is not what the broker writes");
+  const { bootId, takenOver, newTables } = data;
   const sysctls: Record<string, string> = {};
-  for (const [key, old] of Object.entries(value["sysctls"])) {
+  for (const [key, old] of Object.entries(data.sysctls))
     if (isSettingName(key) && typeof old === "string") sysctls[key] = old;
-  }
-  const bridge = isJsonObject(takenOver) ? readTakenOver(takenOver) : undefined;
-  const tables = Array.isArray(newTables) ? newTables : [];
-  const known = NODE_TABLES.filter((table) => tables.includes(table));
+  const mac = parseMac(takenOver?.mac ?? "");
+  const known = NODE_TABLES.filter((table) => newTables.includes(table));
   return {
     bootId,
     sysctls,
-    ...(bridge === undefined ? {} : { takenOver: bridge }),
-    ...(known.length === 0 ? {} : { newTables: known }),
+    ...(takenOver && {
+      takenOver: { index: takenOver.index, mtu: takenOver.mtu, ...(mac && { mac }) },
+    }),
+    ...(known.length > 0 && { newTables: known }),
   };
-}
-
-function readTakenOver({ index, mtu, mac }: Record<string, unknown>): TakenOver | undefined {
-  if (typeof index !== "number" || typeof mtu !== "number") return undefined;
-  const known = typeof mac === "string" ? parseMac(mac) : undefined;
-  return { index, mtu, ...(known === undefined ? {} : { mac: known }) };
 }
 
 /** Nothing outside /proc/sys/net is ever written, whatever the file says. */
@@ -109,12 +95,7 @@ function replace(path: string, content: string): void {
     closeSync(file);
   }
   renameSync(temporary, path);
-  const folder = openSync(dirname(path), "r");
-  try {
-    fsyncSync(folder);
-  } finally {
-    closeSync(folder);
-  }
+  syncFolder(dirname(path));
 }
 
 const failure = (what: string, path: string, cause: unknown): BrokerError =>

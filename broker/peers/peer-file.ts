@@ -5,8 +5,8 @@ import * as z from "zod/mini";
 import { parseIp } from "#core/address/address.ts";
 import { type Prefix, formatPrefix, parsePrefix } from "#core/address/prefix.ts";
 import type { PeerList } from "#core/cluster/peer-routes.ts";
-import { readBounded } from "#state/read-bounded.ts";
 import { replaceFile } from "#state/replace-file.ts";
+import { readJsonFile } from "#state/json-file.ts";
 
 /** Room for 65,536 nodes with long names. */
 const MAX_BYTES = 32 * 1024 * 1024;
@@ -25,9 +25,9 @@ const prefixes = (texts: readonly string[]): readonly Prefix[] =>
 
 /** Undefined where there is no file. Throws for a damaged one. */
 export async function readPeerFile(path: string): Promise<PeerList | undefined> {
-  const text = await readBounded(path, MAX_BYTES);
-  if (text === undefined) return undefined;
-  const { ranges, reserved, peers } = z.parse(schema, JSON.parse(text));
+  const file = await readJsonFile(path, schema, MAX_BYTES, (fault) => fault);
+  if (file === undefined) return undefined;
+  const { ranges, reserved, peers } = file;
   return {
     ranges: prefixes(ranges),
     reserved: prefixes(reserved),

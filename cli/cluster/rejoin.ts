@@ -10,12 +10,12 @@ import { type Millis, SECOND } from "#core/time.ts";
 import { MEMBER_FILE, readPromises } from "#state/member-file.ts";
 import { type PoolFile, readPoolFile } from "#state/pool-file.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
-import { readBounded } from "#state/read-bounded.ts";
 import { replaceFile } from "#state/replace-file.ts";
 import type { Context } from "#cli/context.ts";
 import { EXIT_DEGRADED, EXIT_OK, EXIT_USAGE } from "#cli/exit-codes.ts";
 import { runOwnCommand } from "#cli/own-command.ts";
 import { pause } from "#io/wait.ts";
+import { readJsonFile } from "#state/json-file.ts";
 
 /** In the state folder while a node is being set up anew: teardown takes pool.json away, and its choices with it. */
 const FILE = "rejoin.json";
@@ -45,7 +45,8 @@ export async function rejoin(
   const path = join(config.stateDir, FILE);
   const pool = await readPoolFile(config.poolFile);
   const anew =
-    (await begun(path)) ?? ((await isOver(config)) ? await planAnew(path, pool) : undefined);
+    (await readJsonFile(path, schema, MAX_BYTES, (fault) => fault)) ??
+    ((await isOver(config)) ? await planAnew(path, pool) : undefined);
   if (anew === undefined) return;
   const run = async (command: "teardown" | Anew["command"], words: readonly string[]) => {
     const signal = context.interrupted();
@@ -68,11 +69,6 @@ export async function rejoin(
   if (pool?.subnet === anew.subnet) await run("teardown", []);
   await run(anew.command, anew.words);
   await rm(path, { force: true });
-}
-
-async function begun(path: string): Promise<Anew | undefined> {
-  const text = await readBounded(path, MAX_BYTES);
-  return text === undefined ? undefined : z.parse(schema, JSON.parse(text));
 }
 
 const isOver = async ({ stateDir }: Config): Promise<boolean> =>
