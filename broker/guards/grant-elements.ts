@@ -23,12 +23,19 @@ export function grantElements({ floating, sources, routers }: GrantedVms): {
 } {
   const elements = [element(sets.directMacs, BROADCAST)];
   const roles = new Map<number, DirectRole>();
-  function connect({ vm, mac, index, port }: Station, others: readonly Station[]): void {
+  const ipsOf = ({ vm, ips }: Station): readonly Ip[] => [
+    ...ips,
+    ...floating.filter(({ members }) => members.includes(vm)).map(({ ip }) => ip),
+  ];
+  function connect(station: Station, others: readonly Station[]): void {
+    const { vm, mac, index, port } = station;
     roles.set(index, "partner");
     elements.push(element(sets.directMacs, mac));
-    for (const other of others)
-      if (other.vm !== vm && other.port !== port)
-        elements.push(element(sets.partners, port, other.port));
+    for (const other of others.filter((one) => one.vm !== vm && one.port !== port)) {
+      elements.push(element(sets.partners, port, other.port));
+      for (const from of ipsOf(station))
+        elements.push(...ipsOf(other).map((to) => element(sets.partnerIps, from, to)));
+    }
   }
   for (const { ip, members, stations } of floating) {
     elements.push(element(sets.leased, ip), element(sets.vms, ip));
@@ -52,7 +59,8 @@ export function grantElements({ floating, sources, routers }: GrantedVms): {
   for (const { ip, isLocal, stations } of routers) {
     // Also while the router is off: the node must not take the packets in its place.
     if (isLocal) elements.push(element(sets.nextHops, ip));
-    for (const { mac, index, port } of stations) {
+    for (const { mac, index, port, ips } of stations) {
+      elements.push(...[ip, ...ips].map((one) => element(sets.routerIps, one)));
       roles.set(index, "router");
       elements.push(element(sets.routers, port), element(sets.routerSources, port));
       elements.push(element(sets.directMacs, mac), element(sets.routerMacs, mac));

@@ -71,6 +71,8 @@ const guardsOf = (rules: GuardRules) =>
     ["limit of DHCP requests", REQUEST_TABLE, rules.rate !== undefined],
     ["isolation rule", REQUEST_TABLE, rules.ruleIsolation !== undefined],
     ["exception for VRRP", REQUEST_TABLE, hasDirectVms(rules.grants)],
+    ["guard of IPv6 routing", REQUEST_TABLE, rules.ipv6Prefix !== undefined],
+    ["block of IPv6 redirects", ACCESS_TABLE, rules.ipv6Prefix !== undefined],
     ["strict guest isolation", ACCESS_TABLE, rules.strict],
     ["block of node access", ACCESS_TABLE, rules.nodePorts !== undefined],
     ["block of the metadata server", ACCESS_TABLE, rules.metadata.length > 0],

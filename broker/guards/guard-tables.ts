@@ -1,8 +1,11 @@
 // Keeps the guard tables in the kernel. nft writes the rules once; after that only changed set elements are sent.
 
+import type { Ip } from "#core/address/address.ts";
+import { type Prefix, parsePrefix } from "#core/address/prefix.ts";
+import { twinBits, twinOf } from "#core/address/twin.ts";
 import { asError } from "#core/errors.ts";
-import { type GuardRules, guardText, isPlainKey, usesTable } from "#broker/node/guard-rules.ts";
-import { GUARD_TABLES, SOURCE_TABLE, guardSets } from "#broker/node/guard-sets.ts";
+import { type GuardRules, guardText, isPlainKey, usesSets } from "#broker/node/guard-rules.ts";
+import { GUARD_TABLES, SOURCE_TABLE, guardSets, twinSets } from "#broker/node/guard-sets.ts";
 import type { ElementChange, NftSets, SetName, TableName } from "#broker/node/port-kernel.ts";
 
 /** Why tables could not be written, by their names. */
@@ -40,12 +43,14 @@ export class GuardTables {
   #writing: Promise<void> | undefined;
   readonly #failures = new Map<string, Error>();
   #isDirty = false;
+  /** The IPv6 prefix of the last write. */
+  #prefix: Prefix | undefined;
 
   constructor(options: GuardTablesOptions) {
     this.#options = options;
     const rules = options.rules();
-    for (const set of Object.values(guardSets))
-      if (usesTable(set, rules)) this.#sets.set(set, { wanted: new Map(), pending: new Set() });
+    for (const set of [...Object.values(guardSets), ...twinSets.values()])
+      if (usesSets(set, rules)) this.#sets.set(set, { wanted: new Map(), pending: new Set() });
   }
 
   /** Whether changed elements must wait for a write of the rules. */
@@ -101,12 +106,36 @@ export class GuardTables {
   #rewrite(tables: readonly TableName[]): void {
     const rules = this.#options.rules();
     this.#written = undefined;
+    if (tables === GUARD_TABLES) this.#deriveTwins(parsePrefix(rules.ipv6Prefix ?? ""));
     this.#writing = this.#write(rules, tables).then((isUndisturbed) => {
       this.#writing = undefined;
       // After another writer, the next repair must find the rules outdated.
       this.#written = isUndisturbed ? JSON.stringify(rules) : "";
       this.#options.written(this.#failures, rules);
     });
+  }
+
+  #deriveTwins(prefix: Prefix | undefined): void {
+    this.#prefix = prefix;
+    for (const [set, twins] of twinSets) {
+      this.#sets.get(twins)?.wanted.clear();
+      this.#sets.get(twins)?.pending.clear();
+      if (prefix !== undefined)
+        for (const key of this.#sets.get(set)?.wanted.keys() ?? []) this.#countTwin(set, key, 1);
+    }
+  }
+
+  #countTwin(set: SetName, key: string, step: 1 | -1): void {
+    const [prefix, twins] = [this.#prefix, twinSets.get(set)];
+    if (prefix === undefined || twins === undefined) return;
+    const isSourcePrefix = set === guardSets.prefixes || set === guardSets.behindVms;
+    if (isSourcePrefix && twinBits(prefix) < 32) return;
+    const fields = key
+      .split(" . ")
+      .map((value, index) =>
+        set.type[index] === "ipv4_addr" ? twinOf(prefix, value as Ip) : value,
+      );
+    this.#count({ set: twins, key: fields.join(" . ") }, step);
   }
 
   /** A kernel may lack what one table needs. The other tables must work all the same. */
@@ -149,8 +178,9 @@ export class GuardTables {
   #send(): void {
     const changes: ElementChange[] = [];
     this.#sets.forEach(({ wanted, pending }, set) => {
-      if (this.#failures.has(set.table)) pending.clear();
       if (pending.size === 0) return;
+      const isAbsent = this.#prefix === undefined && set.type.includes("ipv6_addr");
+      if (isAbsent || this.#failures.has(set.table)) return pending.clear();
       const added: string[] = [];
       const deleted: string[] = [];
       for (const key of pending) (wanted.has(key) ? added : deleted).push(key);
@@ -170,6 +200,7 @@ export class GuardTables {
     if (before !== 0 && before + step !== 0) return;
     if (!state.pending.delete(key)) state.pending.add(key);
     this.#isDirty = true;
+    if (this.#prefix !== undefined) this.#countTwin(set, key, step);
   }
 }
 

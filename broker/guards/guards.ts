@@ -8,10 +8,10 @@ import { type Millis, SECOND } from "#core/time.ts";
 import type { Bridge } from "#broker/bridge/bridge.ts";
 import type { FindPort } from "#broker/dhcp/server.ts";
 import { createKeeper } from "#broker/keeper.ts";
-import { usesTable } from "#broker/node/guard-rules.ts";
-import { ACCESS_TABLE, REQUEST_TABLE, SOURCE_TABLE, guardSets } from "#broker/node/guard-sets.ts";
+import { restrictsAccess } from "#broker/node/access-rules.ts";
+import { REQUEST_TABLE, SOURCE_TABLE, guardSets } from "#broker/node/guard-sets.ts";
 import type { NodeTables } from "#broker/node/machine.ts";
-import type { ArpAnswer } from "#broker/node/port-kernel.ts";
+import type { ArpAnswer, LoggedFrame } from "#broker/node/port-kernel.ts";
 import { type Task, runTasks } from "#broker/task.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
@@ -20,7 +20,8 @@ import { DetachedContainers } from "./detached-containers.ts";
 import { Grants } from "./grants.ts";
 import { guardReports } from "./guard-reports.ts";
 import { GuardTables } from "./guard-tables.ts";
-import { type LeaseStatic, handleLoggedFrame } from "./logged-frames.ts";
+import { LinkLocals } from "./link-locals.ts";
+import { type LeaseStatic, handleLoggedFrame, ipv6Frames } from "./logged-frames.ts";
 import { element } from "./port-elements.ts";
 import { PortGuards } from "./port-guards.ts";
 import { PortProblems } from "./port-problems.ts";
@@ -65,7 +66,11 @@ export interface Guards extends Presence {
   readonly findPort: FindPort;
   /** The handler gets the DHCP requests that the source check dropped because of outdated facts. */
   receive(handler: RequestHandler): void;
-  /** Whether such frames are reported. */
+  /** The handler gets router and neighbour solicitations and DHCPv6 requests. Their MACs are not checked. */
+  receiveIpv6(handler: (frame: LoggedFrame) => void): void;
+  /** Whether the rules that log requests are in force. */
+  logsRequests(): boolean;
+  /** Whether frames with a false source are reported. */
   reportsSources(): boolean;
   /** Name of the port that has the MAC, last had it, or last refused it. */
   readonly portOf: (mac: Mac) => string | undefined;
@@ -89,7 +94,7 @@ export function createGuards(options: GuardsOptions): Guards {
   const { ledger, pool, limit, macCheck } = bridge.options;
   const emit = telemetry.record.bind(telemetry);
   let rules = rulesOf(options, undefined);
-  const exemptsPods = usesTable(ACCESS_TABLE, rules);
+  const exemptsPods = restrictsAccess(rules);
   const reports = guardReports({
     rules,
     listedPorts: config.allowNodePort,
@@ -147,6 +152,7 @@ export function createGuards(options: GuardsOptions): Guards {
   const requests = new RequestPorts(kernel.logs?.requests);
   const recovered = new WeakMap<Uint8Array, number>();
   let handler: RequestHandler | undefined;
+  const ipv6 = ipv6Frames(options, new LinkLocals(bridge, tables, kernel));
   let leaseStatic: LeaseStatic | undefined;
   const watch = createPortWatch({
     kernel,
@@ -161,6 +167,7 @@ export function createGuards(options: GuardsOptions): Guards {
         kernel,
         isGateway: (ip) => rules.gateways.includes(ip),
         leaseStatic,
+        ipv6: rules.ipv6Prefix === undefined ? undefined : ipv6,
         flooded: () => (floods.isDue = true),
         serve(datagram, source, port) {
           recovered.set(datagram, port);
@@ -180,6 +187,7 @@ export function createGuards(options: GuardsOptions): Guards {
       for (const { index } of kernel.logs === undefined ? links.all() : [])
         if (ports.pinnedMac(index) !== undefined) links.refresh(index);
       markAlive();
+      ipv6.locals.sweep(rules.ipv6Prefix !== undefined);
       ports.sweep();
       await repair();
       await floods.report();
@@ -188,6 +196,7 @@ export function createGuards(options: GuardsOptions): Guards {
   });
   health.warn("dropped frames", () => problems.drops());
   health.warn("detached ports", () => [...problems.detachedPorts(), ...containers.reports()]);
+  const logsRequests = (): boolean => kernel.logs !== undefined && tables.inForce(REQUEST_TABLE);
   const checksSources = (): boolean => macCheck && tables.inForce(SOURCE_TABLE);
 
   function portOf(mac: Mac): string | undefined {
@@ -233,13 +242,14 @@ export function createGuards(options: GuardsOptions): Guards {
       const logged = recovered.get(datagram) ?? requests.take(datagram);
       if (relay !== undefined) return undefined;
       if (logged !== undefined) return logged;
-      if (kernel.logs === undefined || !tables.inForce(REQUEST_TABLE))
-        return kernel.learnedPort(mac);
+      if (!logsRequests()) return kernel.learnedPort(mac);
       // Another process may have removed the rule that logs.
       void tables.repair(false);
       return kernel.learnedPort(mac) ?? "unknown";
     },
     receive: (given) => void (handler = given),
+    receiveIpv6: (given) => void (ipv6.solicited = given),
+    logsRequests,
     reportsSources: () => checksSources() && kernel.logs !== undefined,
     portOf,
     seenOn: (mac) => nameOf(table.presentOn(mac) ?? kernel.learnedPort(mac) ?? 0),
@@ -259,6 +269,7 @@ export function createGuards(options: GuardsOptions): Guards {
       if (rules.isInCluster === true) ranBefore = ranJustBefore(kernel, now());
       markAlive();
       recallPorts(ports, kernel, answers, now());
+      ipv6.locals.recall(kernel.sets.keys(guardSets.locals) ?? []);
       rules = rulesOf(options, links.bridge?.mac);
       // The flags of running VMs stay as they are until the tables are written.
       ports.isolation.byRule = rules.ruleIsolation !== undefined;

@@ -1,13 +1,17 @@
 // Acts on the frames that the source check logs: places a VM that returns without DHCP, and reports what was dropped.
 
-import { type Ip, ipv4FromUint } from "#core/address/address.ts";
+import { type Ip, ipFromNumber, ipv4FromUint } from "#core/address/address.ts";
+import { ipv4OfTwin } from "#core/address/twin.ts";
 import type { ReportPrefix } from "#broker/node/guard-rules.ts";
 import type { ArpAnswer, LoggedFrame, PortKernel } from "#broker/node/port-kernel.ts";
+import type { LinkLocals } from "./link-locals.ts";
 import { requestIn } from "./request-ports.ts";
 import type { PortGuards } from "./port-guards.ts";
 import type { PortProblems } from "./port-problems.ts";
+import type { RuleSources } from "./wanted-rules.ts";
 
 const ETH_P_IP = 0x0800;
+const ETH_P_IPV6 = 0x86dd;
 const ETH_P_ARP = 0x0806;
 const ETH_P_RARP = 0x8035;
 const ARP_REQUEST = 1;
@@ -15,10 +19,33 @@ const IPPROTO_TCP = 6;
 /** Offset of the flags in a TCP header. */
 const TCP_FLAGS = 13;
 const SYN = 2;
+const IPV6_HEADER = 40;
+/** Offsets in an IPv6 packet: its source, and the target of a neighbour solicitation. */
+const IPV6_SOURCE = 8;
+const IPV6_TARGET = 48;
 const UNSPECIFIED = ipv4FromUint(0);
 
 /** Resolves to whether the sender got the address, because it is reserved for it or was its last. Undefined if it is neither. */
 export type LeaseStatic = (source: ArpAnswer) => Promise<boolean> | undefined;
+
+interface Ipv6Frames {
+  readonly locals: LinkLocals;
+  /** The IPv4 address whose twin this is. */
+  readonly ipv4Of: (twin: Ip) => Ip | undefined;
+  solicited?: (frame: LoggedFrame) => void;
+}
+
+export const ipv6Frames = (
+  { ipv6Prefix, blocks }: Pick<RuleSources, "ipv6Prefix" | "blocks">,
+  locals: LinkLocals,
+): Ipv6Frames => ({
+  locals,
+  ipv4Of(twin) {
+    const prefix = ipv6Prefix?.();
+    const subnets = blocks().map(({ subnet }) => subnet);
+    return prefix && ipv4OfTwin(prefix, twin, subnets);
+  },
+});
 
 export interface LoggedFramesOptions {
   readonly leaseStatic?: LeaseStatic | undefined;
@@ -27,18 +54,27 @@ export interface LoggedFramesOptions {
   readonly kernel: Pick<PortKernel, "sendArpReply">;
   readonly isGateway: (ip: Ip) => boolean;
   readonly flooded: () => void;
+  /** Absent while IPv6 is off. */
+  readonly ipv6?: Ipv6Frames | undefined;
   /** Hands a dropped DHCP request to the server. */
   readonly serve: (datagram: Buffer, source: Ip, port: number) => void;
   readonly trouble: (error: Error) => void;
 }
 
 export function handleLoggedFrame(frame: LoggedFrame, options: LoggedFramesOptions): void {
-  const { ports, problems, kernel, isGateway } = options;
+  const { ports, problems, kernel, isGateway, ipv6 } = options;
   const { links, table } = ports.bridge;
   const { port, mac, vlan, etherType } = frame;
   const prefix = frame.prefix as ReportPrefix;
-  const { ip, askedFor } = addressesIn(frame);
   if (links.bridge === undefined || !links.isOnBridge(links.get(port))) return;
+  if (prefix === "solicit") return vlan === undefined ? ipv6?.solicited?.(frame) : undefined;
+  const source = ipv6 && etherType === ETH_P_IPV6 ? ipv6At(frame, IPV6_SOURCE) : undefined;
+  if (prefix === "local") {
+    const local = source === "::" ? ipv6At(frame, IPV6_TARGET) : source;
+    return local && vlan === undefined ? ipv6?.locals.claim(port, local) : undefined;
+  }
+  // A twin counts as its IPv4 address.
+  const { ip = source && ipv6?.ipv4Of(source), askedFor } = addressesIn(frame);
   if (prefix === "flood") {
     options.flooded();
     return problems.flooding(port, mac);
@@ -61,6 +97,14 @@ export function handleLoggedFrame(frame: LoggedFrame, options: LoggedFramesOptio
     ports.tell(mac, port, ip);
     // QEMU announces a resumed or migrated VM this way. The VM loses nothing.
     if (etherType === ETH_P_RARP) return;
+    if (ip === undefined && source !== undefined)
+      return problems.dropped({
+        port,
+        mac,
+        ip: source,
+        reason: "address",
+        isLeftover: isLeftover(frame),
+      });
     if (ip === undefined)
       return problems.dropped({ port, mac, reason: "protocol", number: etherType });
     const lessee = ports.bridge.leases.macOf(ip);
@@ -68,6 +112,7 @@ export function handleLoggedFrame(frame: LoggedFrame, options: LoggedFramesOptio
       port,
       mac,
       ip,
+      twin: source,
       reason: "address",
       isLeftover: isLeftover(frame),
       lessee,
@@ -106,14 +151,16 @@ async function checkPeer(
 
 /** Whether the frame is a TCP segment without SYN (RFC 9293). */
 function isLeftover({ etherType, packet }: LoggedFrame): boolean {
-  const flags = packet[((packet[0] ?? 0) & 15) * 4 + TCP_FLAGS];
-  return (
-    etherType === ETH_P_IP &&
-    packet[9] === IPPROTO_TCP &&
-    flags !== undefined &&
-    (flags & SYN) === 0
-  );
+  const isIpv6 = etherType === ETH_P_IPV6;
+  const flags = packet[(isIpv6 ? IPV6_HEADER : ((packet[0] ?? 0) & 15) * 4) + TCP_FLAGS];
+  const isTcp = (isIpv6 || etherType === ETH_P_IP) && packet[isIpv6 ? 6 : 9] === IPPROTO_TCP;
+  return isTcp && flags !== undefined && (flags & SYN) === 0;
 }
+
+const ipv6At = ({ packet }: LoggedFrame, offset: number): Ip | undefined =>
+  packet.length < offset + 16
+    ? undefined
+    : ipFromNumber(6, BigInt(`0x${packet.toString("hex", offset, offset + 16)}`));
 
 /** The sender's IPv4 address, and the target of an ARP request (RFC 791, RFC 826). */
 function addressesIn({ etherType, packet }: LoggedFrame): { ip?: Ip; askedFor?: Ip } {

@@ -28,6 +28,8 @@ export interface Drop {
   readonly mac: Mac;
   readonly reason: PortDropReason;
   readonly ip?: Ip | undefined;
+  /** The frame's source, if that is the twin of `ip`. */
+  readonly twin?: Ip | undefined;
   /** The MAC that has leased `ip`. */
   readonly lessee?: Mac | undefined;
   /** The VLAN ID or the EtherType. */
@@ -157,7 +159,7 @@ export class PortProblems {
     return this.#drops.values().find((drop) => drop.mac === mac)?.port;
   }
 
-  #explain({ mac, ip, lessee, reason, number = 0, ...drop }: Drop): Report {
+  #explain({ mac, ip, twin, lessee, reason, number = 0, ...drop }: Drop): Report {
     const { bridge } = this.#options;
     const facts = { port: this.#name(drop.port), mac, number, type: number.toString(16) };
     if (reason === "mac-in-use") {
@@ -168,7 +170,7 @@ export class PortProblems {
     if (reason !== "address") return problemOf(`dropped frames/${reason}`, facts);
     if (ip === undefined) return problemOf("dropped frames/protocol", facts);
     const site = this.#site ?? siteOfPool(bridge.options.pool);
-    return sourceProblem(bridge, site, { ...facts, ip, lessee });
+    return sourceProblem(bridge, site, { ...facts, ip, lessee, twin });
   }
 
   /** Whether a MAC on the port has an address. */

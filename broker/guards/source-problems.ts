@@ -1,6 +1,6 @@
 // Chooses the remedy for a VM that sends from an address that is not its own: only a command that the broker will accept.
 
-import type { Ip, Mac } from "#core/address/address.ts";
+import { type Ip, type Mac, ipFamily } from "#core/address/address.ts";
 import {
   type NodeSite,
   sourceFault,
@@ -20,20 +20,24 @@ interface Sender {
   readonly ip: Ip;
   /** The MAC that has leased `ip`. */
   readonly lessee: Mac | undefined;
+  /** The frame's source, if that is the twin of `ip`. */
+  readonly twin?: Ip | undefined;
 }
 
 export function sourceProblem(
   { leases, options: { ledger, pool } }: Pick<Bridge, "leases" | "options">,
   site: NodeSite,
-  { port, mac, ip, lessee }: Sender,
+  { port, mac, ip, lessee, twin }: Sender,
 ): Report {
   const record = ledger.vms.ofMac(mac) ?? (lessee && ledger.vms.ofMac(lessee));
   const [lease] = ledger.heldByGuest(mac);
   const name = record?.name ?? (lease && vmNameOf(lease)) ?? `vm-${mac.replaceAll(":", "")}`;
   // A command replaces the MACs, the sources or the members, so it repeats the present ones.
   const macs = [...new Set([...(record?.macs ?? []), lessee ?? mac, mac])].join(",");
-  const facts = { port, mac, ip, name, macs };
+  const source = twin === undefined ? ip : `${twin}, the twin of ${ip}`;
+  const facts = { port, mac, ip, source, name, macs };
   const refused = (owner: string) => problemOf("dropped frames/foreign", { ...facts, owner });
+  if (ipFamily(ip) === 6) return refused("not the twin of one of its addresses");
   const reservation = ledger.reservations.at(ip);
   const floating = (others: readonly string[]) => {
     const members = [...new Set([...others, name])].flatMap((one) => ["--vm", one]);
@@ -49,6 +53,7 @@ export function sourceProblem(
   const isReservable = isOfPool(pool, ip) || staticHostFault(site, ip) === undefined;
   if (isReservable && leases.of(mac).length === 0) return problemOf("dropped frames/static", facts);
   if (isOfPool(pool, ip) || spareAddressFault(site, ip) === undefined) return floating([]);
+  if (twin !== undefined) return refused("not leased to it");
   const network = sourceFault(site, singlePrefix(ip));
   if (network !== undefined) return refused(`not leased to it, and lies in ${network}`);
   const sources = [...(record?.sources ?? []), `${ip}/32`].join(",");

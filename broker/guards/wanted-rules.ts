@@ -1,7 +1,7 @@
 // Derives the guard rules from the node's settings and the host's state.
 
 import type { Ip, Mac } from "#core/address/address.ts";
-import { formatPrefix } from "#core/address/prefix.ts";
+import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
 import type { NodeBlock } from "#core/space/pool.ts";
 import type { Config } from "#config/load.ts";
 import { PER_GUEST } from "#broker/dhcp/server.ts";
@@ -27,21 +27,25 @@ export interface RuleSources {
   /** Addresses of the metadata server. */
   readonly metadataServer: readonly Ip[];
   readonly blocks: () => readonly NodeBlock[];
+  /** Undefined while IPv6 is off. */
+  readonly ipv6Prefix?: (() => Prefix | undefined) | undefined;
   readonly kernel: PortKernel;
 }
 
 export function rulesOf(
-  { config, blocks, kernel, metadataServer }: RuleSources,
+  { config, blocks, kernel, metadataServer, ipv6Prefix }: RuleSources,
   bridgeMac: Mac | undefined,
 ): GuardRules {
   const { logs } = kernel;
   const strict = config.guestIsolation === "strict";
   const served = blocks().filter(({ subnet }) => subnet.family === 4);
   const limit = config.dhcpLeasesPerPort;
+  const prefix = ipv6Prefix?.();
   return {
     bridge: config.bridge,
     subnets: served.map(({ subnet }) => formatPrefix(subnet)),
     gateways: [...new Set(served.map(({ gateway }) => gateway))],
+    ipv6Prefix: prefix && formatPrefix(prefix),
     macCheck: config.guestMacCheck,
     strict,
     isInCluster: config.store !== undefined,

@@ -1,7 +1,8 @@
 // The nftables rules for what the operator grants single VMs: direct traffic with other VMs, and further source prefixes.
 // A router VM's port is not isolated. Partners stay isolated from all VMs except each other.
 
-import { type Mac, ipv4FromUint } from "#core/address/address.ts";
+import { type Mac, ipFromNumber } from "#core/address/address.ts";
+import type { RuleFamily } from "./rule-text.ts";
 
 /** A node has these rules only while a VM needs them. */
 export interface GrantRules {
@@ -41,42 +42,63 @@ export const proxyArpRules = (bridgeMac: Mac): readonly string[] =>
   ].map((match) => `arp saddr ether ${bridgeMac} ${match} drop`);
 
 /** For strict isolation. With br_netfilter it also sees bridged frames, which the bridge's rules have already judged. */
-export const strictRules = (grants: GrantRules, bridge: string): readonly string[] => [
-  ...(hasDirectVms(grants) ? ["ether daddr @direct accept", "ether saddr @routers accept"] : []),
-  ...grants.sourceLengths.map(
-    (length) => `oifname "${bridge}" ${rangeKey("ip daddr", length)} @prefixes counter drop`,
-  ),
-];
+export function strictRules(
+  grants: GrantRules,
+  bridge: string,
+  families: readonly RuleFamily[],
+): readonly string[] {
+  const direct = ["ether daddr @direct accept", "ether saddr @routers accept"];
+  if (families.some(({ family }) => family === 6))
+    direct.push("ip6 daddr @router_ips6 accept", "ip6 saddr . ip6 daddr @partner_ips6 accept");
+  return [
+    ...(hasDirectVms(grants) ? direct : []),
+    ...eachLength(grants, families).map(
+      ([{ ip, suffix }, key]) =>
+        `oifname "${bridge}" ${key(`${ip} daddr`)} @prefixes${suffix} counter drop`,
+    ),
+  ];
+}
 
 /** `arp` matches IPv4 over Ethernet. */
 export function sourceRules(
-  { sourceLengths, routed }: GrantRules,
-  subnets: readonly string[],
+  grants: GrantRules,
+  families: readonly RuleFamily[],
   arp: string,
 ): readonly string[] {
+  const subnets = families[0]?.subnets ?? [];
   const own = `{ ${[...new Set(subnets)].join(", ")} }`;
   // A router delivers replies to VMs, and forwards their packets. It may use foreign sources for nothing else.
-  const forwarded = routed
+  const forwarded = grants.routed
     .flatMap((destination) => [
       `meta pkttype other ip daddr ${own} ip saddr != ${own} ip saddr ${destination}`,
       `ip saddr @clients ip daddr != ${own} ip daddr ${destination}`,
     ])
     .map((match) => `iifname @routers iifname . ether saddr @macs ${match} accept`);
-  const prefixes = sourceLengths.flatMap((length) => {
+  const prefixes = eachLength(grants, families).flatMap(([{ family, ip, suffix }, key]) => {
     // The pool may have grown into the prefix.
     const inPrefix = (source: string): string =>
-      `${source} != @leased iifname . ${rangeKey(source, length)} @prefixes accept`;
+      `${source} != @leased${suffix} iifname . ${key(source)} @prefixes${suffix} accept`;
     return [
-      `iifname . ether saddr @macs ether type ip ${inPrefix("ip saddr")}`,
-      `iifname . ether saddr @macs ${arp} iifname . arp saddr ether @macs ${inPrefix("arp saddr ip")}`,
-    ];
+      `ether type ${ip} ${inPrefix(`${ip} saddr`)}`,
+      ...(family === 4
+        ? [`${arp} iifname . arp saddr ether @macs ${inPrefix("arp saddr ip")}`]
+        : []),
+    ].map((rule) => `iifname . ether saddr @macs ${rule}`);
   });
   return [...prefixes, ...(subnets.length === 0 ? [] : forwarded)];
 }
 
-/** A prefix is in a set as its first and last address, so that one plain set holds all lengths. */
-function rangeKey(field: string, length: number): string {
-  const hostBits = 2 ** (32 - length) - 1;
-  const [mask, hosts] = [ipv4FromUint(2 ** 32 - 1 - hostBits), ipv4FromUint(hostBits)];
-  return length === 32 ? `${field} . ${field}` : `${field} & ${mask} . ${field} | ${hosts}`;
-}
+/** A prefix is in a set as its first and last address, so that one plain set holds all lengths. The function gives a field's key. */
+const eachLength = (
+  { sourceLengths }: GrantRules,
+  families: readonly RuleFamily[],
+): readonly (readonly [RuleFamily, (field: string) => string])[] =>
+  families.flatMap((one) =>
+    (one.hasSourcePrefixes ? sourceLengths : []).map((length) => {
+      const hostBits = (1n << BigInt(32 - length)) - 1n;
+      const [mask, hosts] = [~hostBits, hostBits].map((bits) => ipFromNumber(one.family, bits));
+      const key = (field: string): string =>
+        length === 32 ? `${field} . ${field}` : `${field} & ${mask} . ${field} | ${hosts}`;
+      return [one, key] as const;
+    }),
+  );

@@ -1,14 +1,8 @@
 // The nftables rules that guard the bridge's ports, as text for nft 1.0.2 and later. The rules are fixed; only set elements change.
 
-import { type Ip, type Mac, ipFamily } from "#core/address/address.ts";
-import {
-  type GrantRules,
-  PARTNER_ISOLATION,
-  partnerRules,
-  proxyArpRules,
-  sourceRules,
-  strictRules,
-} from "./grant-rules.ts";
+import type { Mac } from "#core/address/address.ts";
+import { type AccessRules, accessChains, restrictsAccess } from "./access-rules.ts";
+import { PARTNER_ISOLATION, partnerRules, proxyArpRules, sourceRules } from "./grant-rules.ts";
 import {
   ACCESS_TABLE,
   GUARD_TABLES,
@@ -16,33 +10,41 @@ import {
   SOURCE_TABLE,
   guardSets,
   setText,
+  twinSets,
 } from "./guard-sets.ts";
+import {
+  DISCOVERY,
+  IPV6_ENTRY,
+  LINK_LOCAL,
+  discoveryChains,
+  linkRules,
+  routerChains,
+} from "./ipv6-rules.ts";
 import type { SetName, TableName } from "./port-kernel.ts";
+import { type RuleFamily, chain, familiesOf, hook, perPort } from "./rule-text.ts";
 
-export interface GuardRules {
-  readonly bridge: string;
-  /** The node's IPv4 subnets in CIDR notation, and their gateways. */
-  readonly subnets: readonly string[];
-  readonly gateways: readonly Ip[];
+export interface GuardRules extends AccessRules {
   readonly macCheck: boolean;
-  readonly strict: boolean;
   /** VMs may come from other nodes with their addresses. */
   readonly isInCluster?: boolean;
   /** Set where a rule isolates ports in place of their flag. */
   readonly ruleIsolation: { readonly bridgeMac: Mac } | undefined;
-  readonly grants?: GrantRules;
-  /** Addresses of the metadata server that only pods may reach. */
-  readonly metadata: readonly Ip[];
-  /** What guests may reach on the node, such as `tcp/22` or `udp/5000-5010`. Undefined: everything. */
-  readonly nodePorts: readonly string[] | undefined;
   /** DHCP requests that one port may send. Undefined: no limit. */
   readonly rate: { readonly burst: number; readonly perSecond: number } | undefined;
   /** Log groups. Undefined if the kernel cannot log. */
   readonly groups: { readonly requests: number; readonly reports: number } | undefined;
 }
 
-/** Log prefixes. A frame logged as `seen` or `unleased` has passed; the others were dropped. */
-export type ReportPrefix = "seen" | "unleased" | "taken" | "peer" | "source" | "flood";
+/** Log prefixes. A frame logged as `seen` or `unleased` has passed. One logged as `solicit` or `local` may pass. The others were dropped. */
+export type ReportPrefix =
+  | "seen"
+  | "unleased"
+  | "solicit"
+  | "local"
+  | "taken"
+  | "peer"
+  | "source"
+  | "flood";
 
 /** Bytes of a DHCP message by which its datagram is matched with its log record. */
 export const MATCHED_BYTES = 512;
@@ -51,12 +53,10 @@ const LONGEST_REQUEST = 1_500;
 const TAGGED = "ether type { 0x8100, 0x88a8 }";
 const ARP = "arp htype 1 arp ptype ip arp hlen 6 arp plen 4";
 
-export function usesTable(
-  { table }: TableName,
-  { macCheck, strict, nodePorts, metadata }: GuardRules,
-): boolean {
-  if (table === ACCESS_TABLE.table) return strict || nodePorts !== undefined || metadata.length > 0;
-  return table === REQUEST_TABLE.table || macCheck;
+/** Whether rules read the table's sets. This does not change while the broker runs. */
+export function usesSets({ table }: TableName, rules: GuardRules): boolean {
+  if (table === ACCESS_TABLE.table) return restrictsAccess(rules);
+  return table === REQUEST_TABLE.table || rules.macCheck;
 }
 
 /** One transaction that replaces the tables in use and removes the others. */
@@ -70,11 +70,16 @@ export function guardText(
     [SOURCE_TABLE, sourceChains],
     [ACCESS_TABLE, accessChains],
   ]);
+  const hasIpv6 = rules.ipv6Prefix !== undefined;
+  const all = [...Object.values(guardSets), ...twinSets.values()].filter(
+    ({ type }) => hasIpv6 || !type.includes("ipv6_addr"),
+  );
   const lines = [...bodies].flatMap(([name, chains]) => {
     if (!tables.includes(name)) return [];
     const table = `table ${name.family} ${name.table}`;
-    if (!usesTable(name, rules)) return [table, `delete ${table}`];
-    const sets = Object.values(guardSets).filter((set) => set.table === name.table);
+    if (!usesSets(name, rules) && !(hasIpv6 && name === ACCESS_TABLE))
+      return [table, `delete ${table}`];
+    const sets = all.filter((set) => set.table === name.table);
     return [
       table,
       `delete ${table}`,
@@ -88,22 +93,24 @@ export function guardText(
 }
 
 function requestChains(rules: GuardRules): readonly string[] {
-  const { rate, groups, ruleIsolation, grants } = rules;
+  const { rate, groups, ruleIsolation, grants, ipv6Prefix } = rules;
   const chains: string[] = [];
-  const onRequest: string[] = [];
+  const limit = (set: string): string[] =>
+    rate === undefined
+      ? []
+      : [
+          `update @${set} { iifname limit rate over ${rate.perSecond}/second burst ${rate.burst} packets } update @flooding { iifname } goto on_flood`,
+        ];
+  const onRequest = limit("asking");
   const partners = grants?.hasPartners === true ? partnerRules(rules.strict) : [];
   if (grants?.bridgeMac !== undefined)
     chains.push(chain("proxy_arp", [hook("output", -360), ...proxyArpRules(grants.bridgeMac)]));
-  if (rate !== undefined) {
+  if (rate !== undefined)
     chains.push(
       perPort("asking", "1m"),
       perPort("flooding", "1h; counter"),
       ...reporting(rules, "flood", "drop"),
     );
-    onRequest.push(
-      `update @asking { iifname limit rate over ${rate.perSecond}/second burst ${rate.burst} packets } update @flooding { iifname } goto on_flood`,
-    );
-  }
   if (groups !== undefined)
     onRequest.push(`log group ${groups.requests} snaplen ${LONGEST_HEADERS + MATCHED_BYTES}`);
   if (ruleIsolation !== undefined) {
@@ -115,7 +122,7 @@ function requestChains(rules: GuardRules): readonly string[] {
       chain("isolation", [
         hook("forward", -360),
         // The frame was sent to the gateway. br_netfilter has translated its destination and bridges it.
-        "meta pkttype host ether type ip accept",
+        ...familiesOf(rules).map(({ ip }) => `meta pkttype host ether type ${ip} accept`),
         ...partners,
         "iifname @isolated oifname != @shared drop",
         "oifname @isolated iifname != @shared drop",
@@ -124,32 +131,45 @@ function requestChains(rules: GuardRules): readonly string[] {
     );
   } else if (partners.length > 0)
     chains.push(chain("partners", [hook("forward", -360), ...partners, ...PARTNER_ISOLATION]));
-  if (onRequest.length > 0)
-    chains.push(
-      chain("on_request", onRequest),
-      // This runs before the bridge learns an invented MAC.
-      chain("requests", [
-        hook("prerouting", -360),
-        "udp dport 67 iifname != @elsewhere goto on_request",
-      ]),
-    );
+  const entry = ipv6Prefix === undefined ? [] : [...IPV6_ENTRY];
+  if (ipv6Prefix !== undefined) {
+    const log = groups && `log prefix "solicit" group ${groups.reports} snaplen ${LONGEST_REQUEST}`;
+    chains.push(perPort("soliciting", "1m"), ...routerChains(ipv6Prefix, log, limit("soliciting")));
+  }
+  if (onRequest.length > 0) {
+    chains.push(chain("on_request", onRequest));
+    entry.push("udp dport 67 iifname != @elsewhere goto on_request");
+  }
+  // This runs before the bridge learns an invented MAC.
+  if (entry.length > 0) chains.push(chain("requests", [hook("prerouting", -360), ...entry]));
   return chains;
 }
 
 function sourceChains(rules: GuardRules): readonly string[] {
   const servers = ["255.255.255.255", ...rules.gateways].join(", ");
+  const families = familiesOf(rules);
+  const isLogged = rules.groups !== undefined;
+  const each = (rule: (family: RuleFamily) => string | readonly string[]): readonly string[] =>
+    families.flatMap(rule);
+  const withIpv6 = (...lines: readonly string[]): readonly string[] =>
+    rules.ipv6Prefix === undefined ? [] : lines;
+  const isOwn = ({ ip, suffix }: RuleFamily): string =>
+    `iifname . ether saddr . ${ip} saddr @addresses${suffix} accept`;
   return [
     ...reporting(rules, "seen", "accept"),
     ...(rules.isInCluster === true ? reporting(rules, "unleased", "accept") : []),
     ...reporting(rules, "taken", "counter drop"),
     ...reporting(rules, "peer", "counter drop"),
     ...reporting(rules, "source", "counter drop"),
+    ...withIpv6(...reporting(rules, "local", "return"), ...discoveryChains(isLogged)),
     chain("guest", [
-      "iifname . ether saddr @macs ether type ip6 accept",
+      ...(rules.ipv6Prefix === undefined
+        ? ["iifname . ether saddr @macs ether type ip6 accept"]
+        : linkRules(isLogged)),
       `iifname . ether saddr @macs ${ARP} iifname . arp saddr ether @macs arp saddr ip 0.0.0.0 accept`,
-      ...(rules.grants === undefined ? [] : sourceRules(rules.grants, rules.subnets, ARP)),
+      ...(rules.grants === undefined ? [] : sourceRules(rules.grants, families, ARP)),
       // Every VM sends these before it has a lease. They are not worth a report.
-      "ether type ip6 counter drop",
+      `${rules.ipv6Prefix === undefined ? "ether type ip6" : "ip6 saddr { ::, fe80::/10 }"} counter drop`,
       "ip saddr { 0.0.0.0, 169.254.0.0/16 } counter drop",
       "arp saddr ip { 0.0.0.0, 169.254.0.0/16 } counter drop",
       "goto on_source",
@@ -157,7 +177,7 @@ function sourceChains(rules: GuardRules): readonly string[] {
     chain("unplaced", [
       "iifname @pinned iifname . ether saddr != @peers goto on_peer",
       "iifname != @guarded ether saddr @stopped goto on_source",
-      "ether saddr . ip saddr @waiting goto on_seen",
+      ...each(({ ip, suffix }) => `ether saddr . ${ip} saddr @waiting${suffix} goto on_seen`),
       `${ARP} ether saddr . arp saddr ip @waiting arp saddr ether . arp saddr ip @waiting goto on_seen`,
     ]),
     chain("request", [
@@ -171,29 +191,42 @@ function sourceChains(rules: GuardRules): readonly string[] {
     chain("sources", [
       hook("prerouting", -350),
       // Nearly every frame of a VM ends here.
-      "ether type ip iifname . ether saddr . ip saddr @addresses accept",
+      ...each(
+        (one) =>
+          `ether type ${one.ip} ${one.family === 6 ? "ip6 nexthdr != icmpv6 " : ""}${isOwn(one)}`,
+      ),
       "iifname @elsewhere accept",
       // 802.1Q and 802.1ad. Versions of nft differ in whether the matches below see through a tag.
       `iifname @guarded ${TAGGED} goto on_source`,
-      "iifname . ether saddr . ip saddr @addresses accept",
+      ...withIpv6(DISCOVERY),
+      ...each(isOwn),
       // Receivers strip any number of tags with VLAN ID 0, so these could hide a source.
       `${TAGGED} @ll,112,16 & 0xfff == 0 goto on_source`,
-      ...rules.gateways.flatMap((gateway) => [
-        `ip saddr ${gateway} goto on_source`,
-        `arp saddr ip ${gateway} goto on_source`,
-      ]),
+      ...each(({ ip, gateways }) => gateways.map((one) => `${ip} saddr ${one} goto on_source`)),
+      ...rules.gateways.map((gateway) => `arp saddr ip ${gateway} goto on_source`),
       "ether saddr @taken iifname . ether saddr != @macs goto on_taken",
       `iifname . ether saddr @macs ${ARP} iifname . arp saddr ether . arp saddr ip @addresses accept`,
       // From any source address: a restored VM renews a lease that the broker may not know.
       `ip daddr { ${servers} } udp sport 68 udp dport 67 accept`,
-      "ether saddr . ip saddr @blocked goto on_source",
+      ...each(({ ip, suffix }) => `ether saddr . ${ip} saddr @blocked${suffix} goto on_source`),
       "ether saddr . arp saddr ip @blocked goto on_source",
+      ...withIpv6(...LINK_LOCAL),
       "iifname != @occupied jump unplaced",
       "iifname @guarded goto guest",
-      "ip saddr @leased iifname . ip saddr != @pods goto on_source",
+      ...each(
+        ({ ip, suffix }) =>
+          `${ip} saddr @leased${suffix} iifname . ${ip} saddr != @pods${suffix} goto on_source`,
+      ),
       "arp saddr ip @leased iifname . arp saddr ip != @pods goto on_source",
       // A port that has never had a lease here is not checked, but a migrated VM on it must be found.
-      ...(rules.isInCluster === true ? ["arp saddr ip != 0.0.0.0 goto on_unleased"] : []),
+      ...(rules.isInCluster === true
+        ? [
+            "arp saddr ip != 0.0.0.0 goto on_unleased",
+            ...withIpv6(
+              `ip6 saddr ${rules.ipv6Prefix} icmpv6 type nd-neighbor-solicit goto on_unleased`,
+            ),
+          ]
+        : []),
     ]),
     // Requests pass the check above with any source. Those with a false one are for the broker alone.
     chain("between_ports", [hook("forward", -350), "udp sport 68 udp dport 67 goto request"]),
@@ -208,59 +241,6 @@ function sourceChains(rules: GuardRules): readonly string[] {
       "oifname @occupied drop",
     ]),
   ];
-}
-
-function accessChains(rules: GuardRules): readonly string[] {
-  const { bridge, subnets, strict, nodePorts, metadata } = rules;
-  const fromGuests = [`iifname != "${bridge}" accept`, "ip saddr @pods accept"];
-  const chains: string[] = [];
-  if (metadata.length > 0)
-    chains.push(
-      chain("on_metadata", [
-        ...fromGuests,
-        // The clouds also serve DNS and NTP there.
-        "udp dport { 53, 123 } accept",
-        "tcp dport 53 accept",
-        "counter drop",
-      ]),
-      // This runs before NAT, which may lead the request to a proxy on the node.
-      chain("metadata", [
-        hook("prerouting", -160),
-        ...metadata.map(
-          (ip) => `${ipFamily(ip) === 4 ? "ip" : "ip6"} daddr ${ip} goto on_metadata`,
-        ),
-      ]),
-    );
-  if (strict)
-    chains.push(
-      chain("between_guests", [
-        hook("forward", -10),
-        ...fromGuests,
-        "ip saddr @plain accept",
-        "ip daddr @plain accept",
-        ...(rules.grants === undefined ? [] : strictRules(rules.grants, bridge)),
-        ...subnets.map(
-          (subnet) => `oifname "${bridge}" ip daddr ${subnet} ip daddr != @pods counter drop`,
-        ),
-      ]),
-    );
-  if (nodePorts !== undefined)
-    chains.push(
-      chain("to_node", [
-        hook("input", -10),
-        ...fromGuests,
-        "ct direction reply accept",
-        "udp dport 67 accept",
-        "icmp type echo-request accept",
-        "icmpv6 type { echo-request, nd-neighbor-solicit, nd-neighbor-advert } accept",
-        ...nodePorts.map(
-          (port) =>
-            `${port.includes("/") ? port.replace("/", " dport ") : `tcp dport ${port}`} accept`,
-        ),
-        "counter drop",
-      ]),
-    );
-  return chains;
 }
 
 /** A chain that logs a few frames a second for each port, and then gives its verdict. */
@@ -282,15 +262,5 @@ function reporting(
   ];
 }
 
-const hook = (name: string, priority: number): string =>
-  `type filter hook ${name} priority ${priority}; policy accept;`;
-
-/** The kernel allocates buckets by the size. A bridge has at most 1,024 ports, and deleted ones stay until their timeout. */
-const perPort = (name: string, timeout: string): string =>
-  `  set ${name} { type ifname; size 8192; flags dynamic,timeout; timeout ${timeout}; }`;
-
 /** Whether nft reads the key as it is. An interface's name may hold quotes or a wildcard. */
 export const isPlainKey = (key: string): boolean => /^[\w.: -]+$/.test(key);
-
-const chain = (name: string, rules: readonly string[]): string =>
-  [`  chain ${name} {`, ...rules.map((rule) => `    ${rule}`), "  }"].join("\n");

@@ -11,7 +11,8 @@ export const ACCESS_TABLE: TableName = { family: "inet", table: "cocoon-net-gues
 export const GUARD_TABLES: readonly TableName[] = [REQUEST_TABLE, SOURCE_TABLE, ACCESS_TABLE];
 
 /** Ports are matched by name: nft cannot load a saved set of interface indexes once an interface is gone. */
-const [PORT, MAC, IP, NUMBER] = ["ifname", "ether_addr", "ipv4_addr", "mark"] as const;
+const [PORT, MAC, NUMBER] = ["ifname", "ether_addr", "mark"] as const;
+const [IP, IPV6] = ["ipv4_addr", "ipv6_addr"] as const;
 const setIn = (table: TableName, set: string, ...type: SetName["type"]): SetName => ({
   ...table,
   set,
@@ -71,6 +72,9 @@ export const guardSets = {
   waiting: setIn(SOURCE_TABLE, "waiting", MAC, IP),
   /** Former holders of leases that were reused early. */
   blocked: setIn(SOURCE_TABLE, "blocked", MAC, IP),
+  /** IPv6 link-local addresses that belong to one port, and those ports. */
+  claimed: setIn(SOURCE_TABLE, "claimed", IPV6),
+  locals: setIn(SOURCE_TABLE, "locals", PORT, IPV6),
   pods: setIn(ACCESS_TABLE, "pods", IP),
   /** VMs that strict isolation spares, because they were connected under the Go version. */
   plain: setIn(ACCESS_TABLE, "plain", IP),
@@ -79,7 +83,33 @@ export const guardSets = {
   directMacs: setIn(ACCESS_TABLE, "direct", MAC),
   /** All source prefixes, each as its first and last address. */
   behindVms: setIn(ACCESS_TABLE, "prefixes", IP, IP),
+  /** The addresses of routers, and of partners in pairs. The node routes IPv6 between VMs even where it bridges IPv4. */
+  routerIps: setIn(ACCESS_TABLE, "router_ips", IP),
+  partnerIps: setIn(ACCESS_TABLE, "partner_ips", IP, IP),
 } as const;
+
+/** With an IPv6 prefix, each of these sets has a second one that holds the twins of its addresses. */
+export const twinSets: ReadonlyMap<SetName, SetName> = new Map(
+  (
+    [
+      "leased",
+      "addresses",
+      "podAddresses",
+      "prefixes",
+      "waiting",
+      "blocked",
+      "pods",
+      "plain",
+      "behindVms",
+      "routerIps",
+      "partnerIps",
+    ] as const
+  ).map((name) => {
+    const set = guardSets[name];
+    const type = set.type.map((field) => (field === IP ? IPV6 : field));
+    return [set, { ...set, set: `${set.set}6`, type }];
+  }),
+);
 
 export function setText({ set, type }: SetName, keys: readonly string[]): string {
   const quoted = keys.map((key) =>

@@ -55,7 +55,14 @@ export interface TableName {
 }
 export interface SetName extends TableName {
   readonly set: string;
-  readonly type: readonly ("ifname" | "iface_index" | "mark" | "ether_addr" | "ipv4_addr")[];
+  readonly type: readonly (
+    | "ifname"
+    | "iface_index"
+    | "mark"
+    | "ether_addr"
+    | "ipv4_addr"
+    | "ipv6_addr"
+  )[];
 }
 /** Keys are in nft's notation without quotes, for example `tap0 . 02:00:00:00:00:01`. */
 export interface ElementChange {

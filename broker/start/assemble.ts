@@ -116,6 +116,7 @@ export function createServices(options: ServicesOptions): Services {
     kernel,
     nft: options.nft,
     blocks: options.blocks,
+    ipv6Prefix: options.ipv6Prefix,
     metadataServer: options.metadataServer,
     health,
     telemetry,

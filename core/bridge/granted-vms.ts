@@ -29,6 +29,7 @@ export interface Station {
   readonly mac: Mac;
   readonly index: number;
   readonly port: string;
+  readonly ips: readonly Ip[];
 }
 interface Placed {
   /** The MACs that are on a port now. */
@@ -84,7 +85,10 @@ export function grantedVms(site: GrantSite, grants: VmGrants): GrantedVms {
   const { ledger, isOfPool, table, leases, macsOf } = site;
   function stationOf(vm: string, mac: Mac | undefined): Station[] {
     const facts = mac && table.facts(table.presentOn(mac) ?? 0);
-    return mac && facts ? [{ vm, mac, index: facts.index, port: facts.name }] : [];
+    if (!mac || !facts) return [];
+    return [
+      { vm, mac, index: facts.index, port: facts.name, ips: leases.of(mac).map(({ ip }) => ip) },
+    ];
   }
   const stationsOf = (vm: string): Station[] => macsOf(vm).flatMap((mac) => stationOf(vm, mac));
   const floating = [...ledger.reservations.floating()].flatMap(({ ip, members = [] }) => {

@@ -5,7 +5,7 @@ import { RESTART, type Rows } from "./row.ts";
 const DROPPED = "frames from port {port} are dropped";
 const NOT_LEASED = {
   what: DROPPED,
-  why: "{mac} sends from {ip}, which is not leased to it",
+  why: "{mac} sends from {source}, which is not leased to it",
 } as const;
 const GUARD = { what: "the {guard} is not in force", advice: "{advice}" } as const;
 
@@ -54,13 +54,13 @@ export const PORT_PROBLEMS = {
   },
   "dropped frames/leased": {
     what: DROPPED,
-    why: "{mac} sends from {ip}, which is leased to {lessee}",
+    why: "{mac} sends from {source}, which is leased to {lessee}",
     advice: "restart its DHCP client, or, if one VM has both MACs",
     run: "cocoon-net vm set {name} --mac {macs}",
   },
   "dropped frames/foreign": {
     what: DROPPED,
-    why: "{mac} sends from {ip}, which is {owner}",
+    why: "{mac} sends from {source}, which is {owner}",
     advice: "let the VM get an address of this node by DHCP",
   },
   "dropped frames/routed": {
@@ -119,6 +119,14 @@ export const PORT_PROBLEMS = {
   "exception for VRRP": {
     ...GUARD,
     what: "the exception for router VMs and partners is not in force",
+  },
+  "guard of IPv6 routing": {
+    ...GUARD,
+    what: "a VM's router advertisements and DHCPv6 replies are not dropped",
+  },
+  "block of IPv6 redirects": {
+    ...GUARD,
+    what: "isolated VMs lose IPv6 to each other, because the node's redirects are not dropped",
   },
   "strict guest isolation": GUARD,
   "block of node access": GUARD,

@@ -7,7 +7,7 @@ import { GuardTables } from "#broker/guards/guard-tables.ts";
 import { element } from "#broker/guards/port-elements.ts";
 import { openTables } from "#broker/linux/nftables.ts";
 import { openPortKernel } from "#broker/linux/ports/open-port-kernel.ts";
-import { REQUEST_TABLE, guardSets } from "#broker/node/guard-sets.ts";
+import { REQUEST_TABLE, guardSets, twinSets } from "#broker/node/guard-sets.ts";
 import { enterNamespaceWithoutIpv6, run } from "#test/kit/fresh-namespace.ts";
 
 const MAC = "02:00:5e:00:01:fe";
@@ -15,6 +15,7 @@ const rules = {
   bridge: "cni0",
   subnets: ["10.9.0.0/24"],
   gateways: [ip("10.9.0.1")],
+  ipv6Prefix: "fd00:9::/64",
   macCheck: true,
   strict: true,
   ruleIsolation: { bridgeMac: MAC as Mac },
@@ -48,6 +49,7 @@ test("nft and netlink agree on the keys of every set, and changes start no nft",
       mark: 70_000 + number,
       ether_addr: `02:00:5e:00:01:0${number}`,
       ipv4_addr: `10.9.0.${number}`,
+      ipv6_addr: `fe80::${number}`,
     };
     return Object.values(guardSets).map((set) =>
       element(set, ...set.type.map((type) => values[type])),
@@ -62,6 +64,9 @@ test("nft and netlink agree on the keys of every set, and changes start no nft",
   expect(run("nft list set bridge cocoon-net addresses")).toContain(
     '"tap8" . 02:00:5e:00:01:08 . 10.9.0.8',
   );
+  expect(sets.keys(twinSets.get(guardSets.addresses)!)).toEqual([
+    "tap8 . 02:00:5e:00:01:08 . fd00:9::a09:8",
+  ]);
   expect(seen).toMatchObject({ writes: 1, drifts: 0 });
 });
 

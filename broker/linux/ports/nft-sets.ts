@@ -1,13 +1,6 @@
 // Changes and reads the elements of nftables sets over an open netlink socket (linux/netfilter/nf_tables.h).
 
-import {
-  type Ip,
-  type Mac,
-  ipv4FromUint,
-  ipv4ToUint,
-  macFromBytes,
-  macToBytes,
-} from "#core/address/address.ts";
+import { type Ip, type Mac, ipv4ToUint, macFromBytes, macToBytes } from "#core/address/address.ts";
 import type { ElementChange, NftSets, SetName } from "#broker/node/port-kernel.ts";
 import {
   NESTED,
@@ -20,6 +13,7 @@ import {
   writeMessage,
 } from "#broker/linux/netlink/netlink-codec.ts";
 import { type NetlinkCalls, check } from "#broker/linux/netlink/netlink-calls.ts";
+import { ipBytes, readIp } from "#broker/linux/netlink/route-codec.ts";
 
 const SUBSYSTEM = 10;
 /** NFT_MSG_NEWSETELEM, GETSETELEM and DELSETELEM in that subsystem. */
@@ -34,7 +28,7 @@ const KEY_DEPTH = 3;
 const BATCH_BEGIN = writeMessage(16, flag.request, 0, 0, Buffer.of(0, 0, 0, SUBSYSTEM));
 const BATCH_END = writeMessage(17, flag.request, 0, 0, Buffer.of(0, 0, 0, SUBSYSTEM));
 /** An error quotes its message, and must fit the read buffer. */
-const KEYS_PER_MESSAGE = 256;
+const KEYS_PER_MESSAGE = 192;
 const MESSAGE_BYTES = 12 * 1024;
 /** Below the default send buffer. Larger changes take several transactions, in order. */
 const BATCH_BYTES = 128 * 1024;
@@ -100,7 +94,7 @@ const layouts = new WeakMap<SetName, SetLayout>();
 
 /** Each field of a concatenation is padded to four bytes. */
 const bytesOf = (field: SetName["type"][number]): number =>
-  field === "ifname" ? 16 : field === "ether_addr" ? 8 : 4;
+  field === "ifname" || field === "ipv6_addr" ? 16 : field === "ether_addr" ? 8 : 4;
 
 function layoutOf(set: SetName): SetLayout {
   const known = layouts.get(set);
@@ -151,6 +145,7 @@ function writeChange(
         view.setUint16(at + 6, 0);
       } else if (field === "ifname") batch.fill(0, at, at + 16).write(value ?? "", at, 15);
       else if (field === "ipv4_addr") view.setUint32(at, ipv4ToUint(value as Ip));
+      else if (field === "ipv6_addr") batch.set(ipBytes(value as Ip), at);
       else view.setUint32(at, Number(value), true);
       at += bytesOf(field);
     });
@@ -164,7 +159,7 @@ function readKey({ type }: SetName, key: Buffer): string {
     const value = key.subarray(at, (at += bytesOf(field)));
     if (field === "ether_addr") return macFromBytes(value);
     if (field === "ifname") return value.toString("utf8", 0, value.indexOf(0));
-    return field === "ipv4_addr" ? ipv4FromUint(value.readUInt32BE(0)) : value.readUInt32LE(0);
+    return field === "ipv4_addr" || field === "ipv6_addr" ? readIp(value) : value.readUInt32LE(0);
   });
   return values.join(" . ");
 }

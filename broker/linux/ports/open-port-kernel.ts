@@ -21,6 +21,8 @@ const NFNLGRP_NFTABLES = 7;
 const NOTIFICATION_BYTES = 4 << 20;
 /** Holds at least as many requests as the DHCP socket. */
 const REQUEST_LOG_BYTES = 16 << 20;
+/** Holds the IPv6 solicitations of a full bridge that starts at once. */
+const REPORT_LOG_BYTES = 16 << 20;
 
 export interface OpenedPortKernel extends PortKernel, Disposable {
   /** Netlink port of the socket that changes sets. */
@@ -89,7 +91,7 @@ function openNetfilter(opened: DisposableStack): Netfilter {
   const setsPort = calls.port();
   const notifications = open([NFNLGRP_NFTABLES], NOTIFICATION_BYTES, setsPort);
   const requests = bindFrameLog(open([], REQUEST_LOG_BYTES));
-  const reportSocket = open();
+  const reportSocket = open([], REPORT_LOG_BYTES);
   const reports = bindFrameLog(reportSocket);
   const logs = requests === undefined || reports === undefined ? undefined : { requests, reports };
   return {

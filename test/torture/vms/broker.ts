@@ -2,14 +2,17 @@
 
 import { createCocoonController } from "#broker/cocoon/controller.ts";
 import type { VmLeasing } from "#broker/dhcp/server.ts";
-import { handleLoggedFrame } from "#broker/guards/logged-frames.ts";
+import { handleLoggedFrame, ipv6Frames } from "#broker/guards/logged-frames.ts";
+import { LinkLocals } from "#broker/guards/link-locals.ts";
+import { ipBytes } from "#broker/linux/netlink/route-codec.ts";
 import { loadLedger } from "#broker/leasing/recovery.ts";
 import { createStaticAddresses } from "#broker/leasing/static-addresses.ts";
 import type { Leasing } from "#broker/leasing/writer.ts";
 import { readLedgerOn } from "#broker/stores/ledger-reading.ts";
 import { ledgerStore } from "#broker/stores/ledger-store.ts";
 import { createTelemetry } from "#broker/telemetry/telemetry.ts";
-import { type Ip, type Mac, ipv4ToUint } from "#core/address/address.ts";
+import { type Ip, type Mac } from "#core/address/address.ts";
+import { parsePrefix } from "#core/address/prefix.ts";
 import type { Pool } from "#core/address/range.ts";
 import { decideReboot } from "#core/decide/reboot.ts";
 import { decideAdopt } from "#core/decide/vm-leases.ts";
@@ -17,6 +20,7 @@ import { ALLOCATE } from "#core/holdings/verdict.ts";
 import type { MemoryDisk } from "#test/kit/memory-disk.ts";
 import { defaults, servicesOn } from "#test/kit/services-on.ts";
 import type { bootKernel } from "#test/kit/fake-bridge.ts";
+import { PREFIXES, checkTwins, twinText } from "./twins.ts";
 
 /** The broker only logs a failure of its guards. Here it must end the run. */
 const warnings: string[] = [];
@@ -32,6 +36,8 @@ export interface Host {
   disk: MemoryDisk;
   bootId: string;
   now: number;
+  /** Chooses the IPv6 prefix. It starts at the seed, and each start of the broker adds one. */
+  starts: number;
   macFile?: string;
   /** Takes every reply and event. */
   readonly record: (entry: unknown) => void;
@@ -84,8 +90,10 @@ export async function startVmBroker(host: Host, firstTakeover = false) {
     write: async (text: string) => void (host.macFile = text),
   };
   const clock = { now, boottime: now };
+  const prefix = PREFIXES[host.starts++ % PREFIXES.length];
+  const ipv6Prefix = () => parsePrefix(prefix ?? "");
   const services = servicesOn(
-    { store, pool, bootId, telemetry, clock, cocoonClient, macFile },
+    { store, pool, bootId, telemetry, clock, cocoonClient, macFile, ipv6Prefix },
     kernel,
   );
   const { leasing, guards } = services;
@@ -110,20 +118,38 @@ export async function startVmBroker(host: Host, firstTakeover = false) {
     trouble,
   });
   const running = guards.task({ leaseStatic: () => undefined }).run(stop.signal);
+  const ipv6 = ipv6Frames(
+    {
+      ipv6Prefix,
+      blocks: () => pool.sets.flat().map(({ subnet, gateway }) => ({ subnet, gateway: gateway! })),
+    },
+    new LinkLocals(services.bridge, { put: () => undefined }, kernel.calls),
+  );
+  let sent = 0;
   return {
+    checkTwins: () => checkTwins(kernel, prefix),
     leasing,
     bridge: services.bridge,
     dhcp: recording(services.vms, host.record),
     cni: services.containers,
-    /** A frame that the source check does not know, as its log reports it. */
+    /** A frame that the source check does not know, as its log reports it. With a prefix, every other one is from the twin. */
     async send(port: number, mac: Mac, ip: Ip) {
-      const packet = Buffer.alloc(20);
-      packet.writeUInt32BE(ipv4ToUint(ip), 12);
+      const isTwin = prefix !== undefined && sent++ % 2 === 0;
+      const packet = Buffer.alloc(40);
+      packet.set(ipBytes(isTwin ? (twinText(prefix, ip) as Ip) : ip), isTwin ? 8 : 12);
       let leased: Promise<boolean> | undefined;
       handleLoggedFrame(
-        { prefix: "source", port, mac, etherType: 0x0800, vlan: undefined, packet },
+        {
+          prefix: "source",
+          port,
+          mac,
+          etherType: isTwin ? 0x86dd : 0x0800,
+          vlan: undefined,
+          packet,
+        },
         {
           ...guards,
+          ipv6,
           kernel: kernel.calls,
           leaseStatic: (source) => (leased = statics.lease(source)),
           isGateway: () => false,

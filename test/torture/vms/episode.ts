@@ -57,6 +57,7 @@ export async function runVmEpisode(
     disk,
     bootId: "first",
     now: START,
+    starts: seed >>> 0,
     record: (entry) => transcript?.(entry),
   };
   const model = new VmModel(size);
@@ -270,6 +271,7 @@ export async function runVmEpisode(
     await actions[action](vm, slot);
     await settle();
     transcript?.(stateOf(host, broker));
+    broker.checkTwins();
     for (const { port, ips } of running())
       for (const [mac, ip] of ips) {
         assert.equal(model.claims.get(mac)?.ip, ip, `${mac} runs with ${ip}, which it has lost`);

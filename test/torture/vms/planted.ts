@@ -69,5 +69,11 @@ export const plantedInVms: readonly Planted[] = [
     "!isFloating(lease)",
     "true",
   ),
-  bug("a VM is its own partner", "broker/guards/grant-elements.ts", "other.vm !== vm &&", ""),
+  bug("a VM is its own partner", "broker/guards/grant-elements.ts", "one.vm !== vm &&", ""),
+  bug(
+    "a twin outlives its lease",
+    "broker/guards/guard-tables.ts",
+    "this.#countTwin(set, key, step)",
+    "this.#countTwin(set, key, 1)",
+  ),
 ];

@@ -48,6 +48,7 @@ export async function runRecordEpisode(
     disk: new MemoryDisk({ random: () => random.real() }),
     bootId: "first",
     now: START,
+    starts: seed >>> 0,
     record: () => undefined,
   };
   const vms = new Map<number, Vm>();
@@ -251,6 +252,7 @@ export async function runRecordEpisode(
     }
     assert.deepEqual(host.kernel.sets.get("cocoon-net addresses"), addresses);
     assert.deepEqual(host.kernel.sets.get("cocoon-net-dhcp partners"), partners);
+    broker.checkTwins();
   }
 
   const actions = {
