@@ -47,6 +47,10 @@ export const editHoldings =
     return { ...file, ips: first.ips && [...first.ips, ...outside], blocks, away };
   };
 
+/** The further blocks as a new pool.json lists them. */
+export const blockEntries = ({ further }: Holdings): readonly PoolBlock[] =>
+  further.map((block) => encode(block, undefined));
+
 /** The subnet of a block in pool.json or in a move. Throws `invalid-config` where it is none. */
 export function subnetOf({ subnet }: Pick<PoolBlock, "subnet">): Prefix {
   const prefix = parsePrefix(subnet);

@@ -3,7 +3,7 @@
 import { randomUUID } from "node:crypto";
 import type { Place } from "#cluster/takeover/place.ts";
 import { type Ip, ipToNumber } from "#core/address/address.ts";
-import { containsIp, formatPrefix } from "#core/address/prefix.ts";
+import { containsIp, formatPrefix, isSingle } from "#core/address/prefix.ts";
 import type { PoolSettings } from "#provision/init.ts";
 import { gatewayOf, lowestAddresses, usableAddresses } from "#provision/node-subnet.ts";
 import { type PoolFile, blankPool } from "#state/pool-file.ts";
@@ -28,7 +28,7 @@ export function inheritedPool(
   const { size = 0, growing, movable } = record ?? {};
   const gateway = gatewayOf(subnet, record?.gateway);
   // It counted all that it had. One that grows may have all of its subnet.
-  const guests = blocks.reduce((sum, { ips = [] }) => sum + ips.length, 0);
+  const guests = place.further.filter(({ prefix }) => isSingle(prefix)).length;
   const own = growing === true ? usableAddresses(subnet, gateway) : size - guests;
   return withProvisioning(
     {

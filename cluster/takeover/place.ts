@@ -10,6 +10,9 @@ import {
 } from "#core/address/prefix.ts";
 import { type Member, isSame } from "#core/cluster/move.ts";
 import { BrokerError } from "#core/errors.ts";
+import { hostAddress, openBlocks } from "#core/holdings/changes.ts";
+import type { Holdings } from "#core/holdings/holdings.ts";
+import type { NodeBlock } from "#core/space/pool.ts";
 import { capabilitiesOf, isCloud } from "#core/platforms.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { seeAddress } from "#cluster/moves/move-view.ts";
@@ -18,6 +21,7 @@ import { type AddressRecord, type NodeRecord, readAddress } from "#cluster/recor
 import { type KnownBlock, readBlocks } from "#cluster/registration.ts";
 import { MAX_OPERATIONS } from "#cluster/store.ts";
 import type { PoolFile } from "#state/pool-file.ts";
+import { blockEntries, subnetOf } from "#state/pool-holdings.ts";
 import { type StoredSetup, readSetup } from "./stored-setup.ts";
 
 /** All change hands in one transaction, and registering needs a part of it. */
@@ -98,12 +102,17 @@ export async function readPlace(
     if (ip !== undefined && "value" in read && !away.includes(ip))
       known.set(ip, { ...read.value, ip });
   }
-  const blocks = new Map<string, Place["blocks"][number]>();
+  const gateway = ipFromNumber(subnet.family, subnet.base + 1n);
+  let holdings: Holdings = {
+    first: { subnet, gateway, state: "open", isKept: true },
+    further: [],
+    away,
+  };
   for (const { prefix } of further) {
-    const text = formatPrefix(prefix);
-    if (isSingle(prefix))
-      await addStray(central, { node, ip: prefixAddress(prefix), known, blocks });
-    else blocks.set(text, { subnet: text, gateway: ipFromNumber(prefix.family, prefix.base + 1n) });
+    const ip = prefixAddress(prefix);
+    holdings = isSingle(prefix)
+      ? hostAddress(holdings, ip, await homeOf(central, node, ip, known))
+      : openBlocks(holdings, [prefix]);
   }
   const setup = await readSetup(central, node);
   return {
@@ -112,24 +121,19 @@ export async function readPlace(
     setup: setup?.epoch === holder.epoch || record?.tookOver === node ? setup : undefined,
     subnet,
     further,
-    blocks: [...blocks.values()],
+    blocks: blockEntries(holdings),
     away,
     known: [...known.values()],
   };
 }
 
-interface Arriving {
-  readonly node: string;
-  readonly ip: Ip;
-  readonly known: Map<Ip, KnownAddress>;
-  readonly blocks: Map<string, Place["blocks"][number]>;
-}
-
-/** An address that came from another node's subnet. */
-async function addStray(
+/** The block of an address that came from another node. Adds the lease that came with it to `known`. */
+async function homeOf(
   central: CentralStore,
-  { node, ip, known, blocks }: Arriving,
-): Promise<void> {
+  node: string,
+  ip: Ip,
+  known: Map<Ip, KnownAddress>,
+): Promise<NodeBlock> {
   const { home, move } = await seeAddress(central, ip, node);
   if (move?.step === "moving")
     throw new BrokerError("not-ready", `${ip} is on its way from ${move.from.node} to ${node}`, {
@@ -138,8 +142,7 @@ async function addStray(
   // It had just come: the node may not have told of its lease yet.
   const { mac, until: expiry = "" } = move?.lease ?? {};
   if (mac !== undefined && !known.has(ip)) known.set(ip, { ip, state: "leased", mac, expiry });
-  const { ips = [] } = blocks.get(home.subnet) ?? {};
-  blocks.set(home.subnet, { ...home, ips: [...ips, ip] });
+  return { subnet: subnetOf(home), gateway: home.gateway };
 }
 
 const unsupported = (why: string): BrokerError =>
