@@ -3,6 +3,7 @@
 import { valueInWords } from "#config/in-force.ts";
 import { type Config, DEFAULT_CONFIG_FILE, loadConfig } from "#config/load.ts";
 import { settings } from "#config/schema.ts";
+import { OVERRIDES } from "#config/pool-overrides.ts";
 
 /** One warning line for each such flag. */
 export async function overriddenFlags(config: Config): Promise<string> {
@@ -10,7 +11,7 @@ export async function overriddenFlags(config: Config): Promise<string> {
   const flags = configFile === DEFAULT_CONFIG_FILE ? {} : { config: configFile };
   // An invalid value under a flag is reported by the broker and by config check.
   const broker = await loadConfig({ flags, environment: {} }).catch(() => undefined);
-  return (["dns", "dropCidr", "dropInternalAccess"] as const)
+  return OVERRIDES.map(([name]) => name)
     .filter((name) => broker?.sources[name] === "file")
     .filter((name) => valueInWords(broker?.[name]) !== valueInWords(config[name]))
     .map(

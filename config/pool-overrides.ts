@@ -11,8 +11,8 @@ import { variableOf } from "./value-kinds.ts";
 /** `keepsPoolDrops` comes from guards.json. */
 export type NodeConfig = Config & { readonly keepsPoolDrops?: true | undefined };
 
-/** Each setting with its field in pool.json. */
-const OVERRIDES = [
+/** Each setting with its field in pool.json. A reload applies both. */
+export const OVERRIDES = [
   ["dns", "dnsServers"],
   ["dropCidr", "dropCIDRs"],
   ["dropInternalAccess", "dropInternalAccess"],

@@ -3,13 +3,10 @@
 import { toBrokerError } from "#core/errors.ts";
 import { poolChanges } from "#state/pool-changes.ts";
 import { type PoolFile, readPoolFile } from "#state/pool-file.ts";
+import { OVERRIDES } from "#config/pool-overrides.ts";
 
 /** A reload applies these keys of pool.json. */
-export const RELOADED = [
-  "dnsServers",
-  "dropCIDRs",
-  "dropInternalAccess",
-] as const satisfies readonly (keyof PoolFile)[];
+export const RELOADED = OVERRIDES.map(([, field]) => field);
 
 /** In words, one for each difference; none when both are the same. */
 export async function poolFileChanges(served: PoolFile, path: string): Promise<readonly string[]> {

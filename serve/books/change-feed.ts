@@ -1,6 +1,7 @@
 // The last changes of the books, from which every watcher takes its own at its own pace.
 
 import type { Change, Changes, Version } from "#serve/objects.ts";
+import { lowest } from "#core/sorted-list.ts";
 
 /** Changes that are kept at least, if they are small; a watcher that is further behind must read all anew. */
 export const MAX_CHANGES = 32_768;
@@ -70,12 +71,6 @@ export class ChangeFeed {
   }
 
   #placeBehind(version: Version): number {
-    let [low, high] = [0, this.#changes.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#changes[middle]?.version ?? 0n) <= version) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return lowest(this.#changes.length, (at) => (this.#changes[at]?.version ?? 0n) > version);
   }
 }
