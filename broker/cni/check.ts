@@ -3,6 +3,7 @@
 import { type Ip, parseIp } from "#core/address/address.ts";
 import type { ContainerOwner, Lease } from "#core/ledger/lease.ts";
 import { type Pool, rangeFor } from "#core/address/range.ts";
+import { type Twins, leaseAddress, twinOf } from "#core/address/twin.ts";
 import * as z from "zod/mini";
 import type { CheckCall } from "./call.ts";
 import { type CniFailure, cniCodes, failure } from "./failure.ts";
@@ -27,6 +28,7 @@ export async function checkFailure(
   owner: ContainerOwner,
   pool: Pool,
   leasing: Pick<ContainerLeasing, "check" | "routeStands">,
+  twins?: Twins,
 ): Promise<CniFailure | undefined> {
   const leases = leasing.check(owner);
   if (leases.length === 0) {
@@ -35,14 +37,18 @@ export async function checkFailure(
       `${owner.ifname} of network ${owner.network}`,
     );
   }
-  return compareResult(call.prevResult, leases, pool) ?? (await checkRoutes(leases, leasing));
+  return (
+    compareResult(call.prevResult, leases, pool, twins) ??
+    (await checkRoutes(leases, leasing, twins))
+  );
 }
 
-/** Each lease must be in prevResult, and each address there that is our pool's must be a lease; others' are theirs. */
+/** Each lease must be in prevResult, and each address there that is our pool's must be a lease; others' are theirs. A container from before the prefix has no twin. */
 function compareResult(
   prevResult: unknown,
   leases: readonly Lease[],
   pool: Pool,
+  twins: Twins | undefined,
 ): CniFailure | undefined {
   if (prevResult === undefined || prevResult === null) return undefined;
   const parsed = prevResultSchema.safeParse(prevResult);
@@ -72,8 +78,9 @@ function compareResult(
       );
   }
   for (const ip of told) {
-    const ours = pool.sets.some((set) => rangeFor(set, ip) !== undefined);
-    if (ours && !held.has(ip))
+    const leased = twins === undefined ? ip : leaseAddress(twins, ip);
+    const ours = pool.sets.some((set) => rangeFor(set, leased) !== undefined);
+    if (ours && !held.has(leased))
       return failed(`${ip} of prevResult is not leased to the container`, `it holds ${list(held)}`);
   }
   return undefined;
@@ -82,9 +89,14 @@ function compareResult(
 async function checkRoutes(
   leases: readonly Lease[],
   leasing: Pick<ContainerLeasing, "routeStands">,
+  twins: Twins | undefined,
 ): Promise<CniFailure | undefined> {
-  for (const { ip, routed } of leases) {
-    if (routed && !(await leasing.routeStands(ip)))
+  const routed = leases.filter((lease) => lease.routed).map(({ ip }) => ip);
+  for (const ip of [
+    ...routed,
+    ...routed.flatMap((one) => (twins ? twinOf(twins.prefix, one) : [])),
+  ]) {
+    if (!(await leasing.routeStands(ip)))
       return failed(
         `the host route of ${ip} is missing`,
         `the broker restores it within seconds; if not: cocoon-net why ${ip}`,

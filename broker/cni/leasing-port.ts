@@ -5,6 +5,7 @@ import type { AttachOutcome, AttachRequest } from "#core/decide/attach.ts";
 import type { DetachRequest, Released } from "#core/decide/detach.ts";
 import type { ContainerOwner, Lease } from "#core/ledger/lease.ts";
 import type { Pool } from "#core/address/range.ts";
+import type { Twins } from "#core/address/twin.ts";
 import type { Stamp } from "#core/time.ts";
 
 /** One container interface that a runtime still knows of. */
@@ -42,6 +43,8 @@ export interface ContainerLeasing {
 /** The node: its own pool, once there is one, and how it is. */
 export interface CniNode {
   pool(): Pool | undefined;
+  /** Undefined where the node has no IPv6 prefix. */
+  twins?(): Twins | undefined;
   /** Whether calls can be answered. */
   serving(): boolean;
   /** Why no pod should be sent here; undefined when one may be. */

@@ -3,6 +3,7 @@
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import type { ContainerOwner } from "#core/ledger/lease.ts";
 import type { Pool } from "#core/address/range.ts";
+import type { Twins } from "#core/address/twin.ts";
 import {
   type AddCall,
   type CheckCall,
@@ -28,6 +29,7 @@ import {
 import type { CniNode, ContainerLeasing } from "./leasing-port.ts";
 import { type Netconf, invalidConf } from "./netconf.ts";
 import { assigned, formatResult } from "./result.ts";
+import { requestedIpv4, withTwins } from "./twins.ts";
 import type { CniVersion } from "./version.ts";
 
 export interface CniPorts {
@@ -145,6 +147,7 @@ async function add(ports: CniPorts, call: AddCall): Promise<Success | CniFailure
   const { netns, stamp, identity, mac, sticky, requested, conf } = call;
   const { podNamespace, podName, podUid } = call.args;
   const owner = ownerOf(call);
+  const twins = twinsIn(ports.node, pool);
   const outcome = await ports.leasing.attach({
     owner,
     attachment: {
@@ -156,21 +159,22 @@ async function add(ports: CniPorts, call: AddCall): Promise<Success | CniFailure
       ...(podUid === undefined ? {} : { podUid }),
     },
     pool,
-    requested,
+    requested: twins === undefined ? requested : requestedIpv4(twins, requested),
     strict: conf.ipam.strict === true && !isRetry(ports.leasing, call),
     ...(sticky === undefined ? {} : { sticky }),
     ...(mac === undefined ? {} : { mac }),
   });
   if (outcome.kind === "refused") return failureOf(outcome.error);
   const ips = outcome.leases.map((lease) => assigned(lease, pool));
-  const stdout = formatResult(call.version, {
-    ips,
-    routes: conf.ipam.routes ?? [],
-    dns: chooseDns(conf, resolvConf),
-  });
+  const result = { ips, routes: conf.ipam.routes ?? [], dns: chooseDns(conf, resolvConf) };
+  const stdout = formatResult(call.version, twins ? withTwins(twins.prefix, result) : result);
   const confirm = formatToken(owner, outcome.leases);
   return { stdout, confirm, ...(call.warnings !== "" && { stderr: call.warnings }) };
 }
+
+/** A conf with ranges of its own names its IPv6 ranges itself. */
+const twinsIn = (node: CniNode, pool: Pool): Twins | undefined =>
+  pool.routed ? node.twins?.() : undefined;
 
 /** The plugin sent this very call before, and that broker stopped between its commit and its reply. */
 const isRetry = (leasing: ContainerLeasing, call: AddCall): boolean =>
@@ -191,7 +195,8 @@ async function del(
 async function check(ports: CniPorts, call: CheckCall): Promise<Success | CniFailure> {
   const pool = usablePool(ports.node, call);
   if (pool instanceof CniFailure) return pool;
-  return (await checkFailure(call, ownerOf(call), pool, ports.leasing)) ?? nothing;
+  const twins = twinsIn(ports.node, pool);
+  return (await checkFailure(call, ownerOf(call), pool, ports.leasing, twins)) ?? nothing;
 }
 
 async function collect(
