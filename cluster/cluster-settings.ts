@@ -15,6 +15,7 @@ import { listFirst } from "#core/first-few.ts";
 import { isCloud } from "#core/platforms.ts";
 import type { Keys } from "./keys.ts";
 import type { CentralStore } from "./central-store.ts";
+import { clusterPrefixFault } from "./ipv6-prefix.ts";
 import { keepPoolsOffBlocks } from "./pools-apart.ts";
 import { type ClusterConfig, readClusterConfig, writeClusterConfig } from "./records.ts";
 import { beginRecovery } from "./recovery.ts";
@@ -33,7 +34,7 @@ export function checkSettings(config: ClusterConfig): void {
     throw new BrokerError("invalid-request", read.fault, {
       hint: "cocoon-net cluster show prints the current settings",
     });
-  const fault = rangesFault(config);
+  const fault = rangesFault(config) ?? clusterPrefixFault(config);
   if (fault !== undefined)
     throw new BrokerError("invalid-request", fault.reason, { hint: fault.hint });
 }

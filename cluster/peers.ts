@@ -13,6 +13,8 @@ export const MAX_NETWORKS = 64;
 const schema = z.looseObject({
   epoch: z.number(),
   address: z.optional(z.string()),
+  linkLocal: z.optional(z.string()),
+  ipv6Address: z.optional(z.string()),
   networks: z._default(z.array(z.string()).check(z.maxLength(MAX_NETWORKS)), []),
 });
 
@@ -20,6 +22,9 @@ export interface PeerRecord {
   readonly epoch: number;
   /** The next hop for the node's blocks. */
   readonly address: Ip | undefined;
+  /** The next hops for IPv6, where the cluster has a prefix. */
+  readonly linkLocal?: Ip | undefined;
+  readonly ipv6Address?: Ip | undefined;
   /** The networks of its interfaces that overlap the cluster's ranges. No block is taken from them. */
   readonly networks: readonly Prefix[];
 }
@@ -28,16 +33,18 @@ export interface PeerRecord {
 export function readPeer(text: string): PeerRecord | undefined {
   const read = readAs(schema, text);
   if ("fault" in read) return undefined;
-  const { epoch, address = "", networks } = read.value;
+  const { epoch, address = "", linkLocal, ipv6Address, networks } = read.value;
   return {
     epoch,
     address: parseIp(address),
+    ...(linkLocal && { linkLocal: parseIp(linkLocal) }),
+    ...(ipv6Address && { ipv6Address: parseIp(ipv6Address) }),
     networks: networks.flatMap((network) => parsePrefix(network) ?? []),
   };
 }
 
-export const writePeer = ({ epoch, address, networks }: PeerRecord): string =>
-  JSON.stringify({ epoch, address, networks: networks.map(formatPrefix) });
+export const writePeer = ({ epoch, address, networks, ...ipv6 }: PeerRecord): string =>
+  JSON.stringify({ epoch, address, networks: networks.map(formatPrefix), ...ipv6 });
 
 /** By node name. */
 export async function readPeers({

@@ -56,6 +56,8 @@ const configSchema = z.looseObject({
   id: z._default(z.string(), ""),
   /** Whether nodes on platform `local` route each other's blocks. */
   routes: z._default(z.boolean(), false),
+  /** CIDR notation, or `none`. Older releases keep the key and ignore it. */
+  ipv6Prefix: z.optional(z.string()),
   reclaim: z._default(z.enum(RECLAIM_MODES), USUAL_RULES.reclaim),
   thresholds: z._default(thresholds, USUAL_THRESHOLDS),
 });
@@ -67,6 +69,7 @@ export interface ClusterConfig extends ReclaimRules {
   readonly reserved: readonly Prefix[];
   readonly platform: string;
   readonly routes?: boolean;
+  readonly ipv6Prefix?: string | undefined;
 }
 
 /** What reclaim needs to know of a machine whose name another machine took. */
@@ -102,6 +105,8 @@ const nodeSchema = z.looseObject({
   used: z._default(z.number(), 0),
   /** The bridge's address. */
   gateway: z.optional(z.string()),
+  /** The IPv6 prefix that it serves. */
+  ipv6Prefix: z.optional(z.string()),
   /** It takes further blocks when it needs them. */
   growing: z.optional(z.boolean()),
   /** Each of its addresses stands in the cloud by itself. */

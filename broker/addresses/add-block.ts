@@ -17,6 +17,7 @@ import {
 import type { Exclusively } from "#core/one-at-a-time.ts";
 import { furtherBlocks, reserveBlocks, reserveNamed } from "#cluster/growth/further-blocks.ts";
 import { readCluster } from "#cluster/cluster-settings.ts";
+import { refuseCollision } from "#cluster/ipv6-prefix.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
@@ -65,6 +66,14 @@ async function addBlock(node: Node, request: BlockRequest): Promise<BlockAnswer>
   if (named !== undefined) {
     refuseOverlap(named, file, await hostNetworks(node));
     await refuseForeignAlias(work, file, named);
+  }
+  if (file.ipv6Prefix !== undefined) {
+    const { first, further } = holdingsOf(file);
+    const candidates = named ?? (store && (await readCluster(store.central)).config.parents) ?? [];
+    refuseCollision(
+      file.ipv6Prefix,
+      [first, ...further].map(({ subnet }) => subnet).concat(candidates),
+    );
   }
   const { machine } = machineOf(file);
   const steps = [...(store ? ["store"] : []), ...(machine ? ["cloud"] : []), "pool.json"];

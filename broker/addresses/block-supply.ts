@@ -4,6 +4,8 @@ import { type Prefix, formatPrefix, guestAddresses, parsePrefix } from "#core/ad
 import { BrokerError } from "#core/errors.ts";
 import { type Holdings, furtherPrefixes, isInService } from "#core/holdings/holdings.ts";
 import { takenIn } from "#core/holdings/use.ts";
+import { readCluster } from "#cluster/cluster-settings.ts";
+import { refuseCollision } from "#cluster/ipv6-prefix.ts";
 import { reserveBlocks } from "#cluster/growth/further-blocks.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
 import type { Joined } from "#broker/cluster/joined.ts";
@@ -55,6 +57,9 @@ export function blockSupply(options: BlockSupplyOptions): Supply {
     async take(count, work) {
       const most = MOST_BLOCKS - furtherPrefixes(options.holdings(), isInService).length;
       if (most <= 0) throw tooMany();
+      const { ipv6Prefix } = await options.owner.read();
+      if (ipv6Prefix !== undefined)
+        refuseCollision(ipv6Prefix, (await readCluster(central)).config.parents);
       const more = await reserveBlocks(central, member, Math.min(count, most));
       await attach(growing(work), more);
       const names = more.map(formatPrefix);

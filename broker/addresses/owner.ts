@@ -9,10 +9,12 @@ import { oneAtATime } from "#core/one-at-a-time.ts";
 import { sharedRun } from "#core/shared-run.ts";
 import { SECOND } from "#core/time.ts";
 import { listFirst } from "#core/first-few.ts";
+import { withWantedPrefix } from "#config/in-force.ts";
 import type { Config } from "#config/load.ts";
 import { lockProvisioning } from "#state/instance-lock.ts";
 import { type PoolFile, readPoolFile, writePoolFile } from "#state/pool-file.ts";
 import { type PoolEdit, editHoldings } from "#state/pool-holdings.ts";
+import { ipv6Fault } from "#state/pool-ipv6.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import { type ReportTrouble, whileItLasts } from "#broker/problems.ts";
@@ -27,7 +29,8 @@ const PERIOD = 10 * SECOND;
 const SHOWN = 16;
 
 export interface OwnerOptions {
-  readonly paths: Pick<Config, "poolFile" | "provisioningLockPath" | "stateDir">;
+  readonly paths: Pick<Config, "poolFile" | "provisioningLockPath" | "stateDir"> &
+    Partial<Pick<Config, "ipv6Prefix">>;
   readonly addresses: ServedAddresses;
   /** Makes the node's network as `addresses.file` has it. */
   readonly setUp: () => Promise<void>;
@@ -84,7 +87,7 @@ export function createAddressOwner(options: OwnerOptions): AddressOwner & Keeper
       let file = found;
       for (const { edit, reject } of batch)
         try {
-          file = edit(file);
+          file = refuseNewCollision(file, edit(file));
         } catch (thrown) {
           reject(thrown);
         }
@@ -102,6 +105,16 @@ export function createAddressOwner(options: OwnerOptions): AddressOwner & Keeper
       keeper.touch();
       for (const { reject } of batch) reject(thrown);
     }
+  }
+
+  /** The last check for every way in which a block arrives. */
+  function refuseNewCollision(before: PoolFile, after: PoolFile): PoolFile {
+    const faultOf = (file: PoolFile) =>
+      ipv6Fault(withWantedPrefix(file, { ipv6Prefix: paths.ipv6Prefix }));
+    const fault = faultOf(after);
+    const isNew = after.blocks !== before.blocks && faultOf(before) === undefined;
+    if (fault === undefined || !isNew) return after;
+    throw new BrokerError("address-unavailable", fault.reason, { hint: fault.hint });
   }
 
   /** A file that is half made changes nothing, and `status` reports it. */

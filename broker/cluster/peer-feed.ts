@@ -1,8 +1,16 @@
 // Records this node's address in the store, and turns the other nodes' blocks and addresses into the list of peers.
 
-import { type Prefix, containsIp, formatPrefix, overlaps } from "#core/address/prefix.ts";
+import {
+  type Prefix,
+  containsIp,
+  containsPrefix,
+  formatPrefix,
+  overlaps,
+} from "#core/address/prefix.ts";
+import { twinPrefix } from "#core/address/twin.ts";
 import type { HostRouting, Peer, PeerList } from "#core/cluster/peer-routes.ts";
 import type { Keeper } from "#broker/keeper.ts";
+import { clusterPrefixOf } from "#cluster/ipv6-prefix.ts";
 import { type Keys, parseBlock } from "#cluster/keys.ts";
 import { MAX_NETWORKS, readPeer, writePeer } from "#cluster/peers.ts";
 import { type ClusterConfig, readBlock, readDispute } from "#cluster/records.ts";
@@ -14,6 +22,11 @@ export interface PeerFeedOptions {
   readonly nic: string;
   readonly addresses: () => Promise<HostRouting["addresses"]>;
   readonly set: (list: PeerList | undefined) => void;
+  readonly ipv6?: {
+    readonly nextHops: () => Promise<Pick<Peer, "linkLocal" | "ipv6Address">>;
+    /** Receives the cluster's settings, for their prefix. */
+    readonly take: (config: ClusterConfig) => void;
+  };
 }
 
 /** Touch the result when an address of the host has changed. */
@@ -23,6 +36,7 @@ export function feedPeers(
   options: PeerFeedOptions,
 ): Pick<Keeper, "touch"> {
   let parents: ClusterConfig["parents"] | undefined;
+  let prefix: Prefix | undefined;
   /** The node's own key, where it is followed. */
   let followed: string | undefined;
 
@@ -41,6 +55,7 @@ export function feedPeers(
         epoch: member.epoch,
         address: outside ?? ofNic[0],
         networks: networks.slice(0, MAX_NETWORKS),
+        ...(prefix && (await options.ipv6?.nextHops())),
       });
       return [{ key: central.keys.peers(options.node), value }];
     },
@@ -58,15 +73,36 @@ export function feedPeers(
     parse: ({ value }) => value,
     take(entries, keys, config) {
       [parents, followed] = [config?.parents, entries.get(keys.peers(options.node))];
+      prefix = config && clusterPrefixOf(config);
+      if (config !== undefined) options.ipv6?.take(config);
       publisher.touch();
       // Routes stay as they are while the store is empty, and while running nodes restore their blocks to a new cluster.
       if (config === undefined || entries.has(keys.recovery)) return;
       if (!config.routes) return options.set(undefined);
       const peers = peersIn(entries, keys, options.node, ownEpoch());
-      options.set({ ranges: config.parents, reserved: config.reserved, peers });
+      const list = { ranges: config.parents, reserved: config.reserved, peers };
+      options.set(prefix === undefined ? list : withTwins(prefix, list));
     },
   });
   return publisher;
+}
+
+function withTwins(prefix: Prefix, { ranges, reserved = [], peers }: PeerList): PeerList {
+  const both = (ipv4: readonly Prefix[]): readonly Prefix[] => [
+    ...ipv4,
+    ...ipv4.map((range) => twinPrefix(prefix, range)),
+  ];
+  const inRanges = (part: Prefix): boolean => ranges.some((range) => containsPrefix(range, part));
+  // Outside the ranges, a twin could be another block's.
+  const inside = (ipv4: readonly Prefix[]): readonly Prefix[] => [
+    ...both(ipv4.filter(inRanges)),
+    ...ipv4.filter((part) => !inRanges(part)),
+  ];
+  return {
+    ranges: both(ranges),
+    reserved: inside(reserved),
+    peers: peers.map((peer) => ({ ...peer, blocks: inside(peer.blocks) })),
+  };
 }
 
 /** A node that disputes a block is listed with it too, so that the block is not routed. */
@@ -92,8 +128,9 @@ function peersIn(
     if (node === own && epoch === (ownEpoch ?? epoch)) continue;
     const name = `${node}@${epoch}`;
     const where = readPeer(entries.get(keys.peers(node)) ?? "{}");
-    const address = where?.epoch === epoch ? where.address : undefined;
-    const peer = peers.get(name) ?? { node, address, blocks: [] };
+    const { address, linkLocal, ipv6Address } = where?.epoch === epoch ? where : {};
+    const hops = (linkLocal ?? ipv6Address) && { linkLocal, ipv6Address };
+    const peer = peers.get(name) ?? { node, address, ...hops, blocks: [] };
     peers.set(name, peer);
     peer.blocks.push(block);
     recorded.add(`${node} ${formatPrefix(block)}`);

@@ -1,10 +1,11 @@
 // The routes to other nodes' blocks in the kernel's main table.
 
-import { type Ip, ipFamily } from "#core/address/address.ts";
+import { type Family, type Ip, familyBits, ipFamily } from "#core/address/address.ts";
 import { type Prefix, formatPrefix, prefixOf } from "#core/address/prefix.ts";
 import {
   type HostPath,
   type HostRouting,
+  type Peer,
   type PeerRoute,
   routeText,
 } from "#core/cluster/peer-routes.ts";
@@ -21,12 +22,11 @@ import {
 } from "#broker/linux/netlink/netlink-codec.ts";
 import { NetlinkError, errno } from "#broker/linux/netlink/netlink-error.ts";
 import type { Netlink } from "#broker/linux/netlink/netlink.ts";
-import { readPrefixRoute, routeRequest } from "#broker/linux/netlink/policy-codec.ts";
+import { everyEntry, readPrefixRoute, routeRequest } from "#broker/linux/netlink/policy-codec.ts";
 import {
   FIXED_BYTES,
   MAIN_TABLE,
   ROUTE_PROTOCOL,
-  everyIpv4Entry,
   ipBytes,
   readIp,
   routeType,
@@ -34,7 +34,7 @@ import {
 } from "#broker/linux/netlink/route-codec.ts";
 
 /** Above the default, so that a lease's route and an operator's route both win, and neither is replaced. */
-const METRIC = 204;
+const METRIC = { 4: 204, 6: 1_024 + 204 };
 /** Lists what this node serves, for a routing daemon to announce. No rule uses the table. */
 const ANNOUNCE_TABLE = 204;
 /** RTNH_F_ONLINK, RTN_BLACKHOLE, RTA_PREFSRC and RTA_VIA (rtnetlink.h). */
@@ -45,26 +45,49 @@ export const hostAddresses = async (
   netlink: Netlink,
   bridge: string,
 ): Promise<HostRouting["addresses"]> =>
-  addressesOf(await openLinks(netlink).observe()).filter(({ nic }) => nic !== bridge);
+  addressesOf(await openLinks(netlink).observe(), 4).filter(({ nic }) => nic !== bridge);
 
-const addressesOf = (links: readonly LinkState[]): HostRouting["addresses"] =>
-  links.flatMap(({ name: nic, addresses }) =>
+/** The addresses of the interface through which other nodes can route IPv6. A configured address outlasts a learned one. */
+export async function ipv6NextHops(
+  netlink: Netlink,
+  nic: string,
+): Promise<Pick<Peer, "linkLocal" | "ipv6Address">> {
+  const link = (await openLinks(netlink).observe()).find(({ name }) => name === nic);
+  const usable = (link?.addresses ?? [])
+    .filter(({ ip, deprecated }) => ipFamily(ip) === 6 && deprecated !== true)
+    .toReversed()
+    .toSorted((one, other) => Number(one.learned) - Number(other.learned));
+  return {
+    linkLocal: usable.find(({ global }) => !global)?.ip,
+    ipv6Address: usable.find(({ global }) => global)?.ip,
+  };
+}
+
+const addressesOf = (links: readonly LinkState[], family: Family): HostRouting["addresses"] =>
+  links.flatMap(({ name: nic, index: link, addresses }) =>
     addresses
-      .filter(({ ip, global }) => global && ipFamily(ip) === 4)
+      .filter(({ ip, global }) => global && ipFamily(ip) === family)
       .map(({ ip, length, deprecated }) => ({
         ip,
         network: prefixOf(ip, length),
         nic,
+        link,
         deprecated,
       })),
   );
 
-export function openPeerRoutePort(netlink: Netlink, bridge: string): PeerRoutePort {
+export function openPeerRoutePort(
+  netlink: Netlink,
+  bridge: string,
+  family: Family = 4,
+): PeerRoutePort {
   let announced: readonly Prefix[] = [];
   let links: readonly LinkState[] = [];
   return {
     async observe() {
-      const all = await netlink.dump(messageType.getRoute, everyIpv4Entry(), readPrefixRoute);
+      const all = await netlink.dump(messageType.getRoute, everyEntry(family), (route) =>
+        readPrefixRoute(route, family),
+      );
       announced = all
         .filter(({ table, protocol }) => table === ANNOUNCE_TABLE && protocol === ROUTE_PROTOCOL)
         .map(({ destination }) => destination);
@@ -77,7 +100,7 @@ export function openPeerRoutePort(netlink: Netlink, bridge: string): PeerRoutePo
           isOurs: route.protocol === ROUTE_PROTOCOL,
         }));
       links = await openLinks(netlink).observe();
-      const addresses = addressesOf(links);
+      const addresses = addressesOf(links, family);
       return {
         addresses: addresses.filter(({ nic }) => nic !== bridge),
         gateways: addresses.filter(({ nic }) => nic === bridge).map(({ ip }) => ip),
@@ -139,15 +162,16 @@ export function openPeerRoutePort(netlink: Netlink, bridge: string): PeerRoutePo
 
 /** The kernel's own lookup follows routing rules too. It reports a missing or prohibited route as an error. */
 async function nextHopTo(netlink: Netlink, ip: Ip): Promise<Omit<HostPath, "nic"> | undefined> {
+  const family = ipFamily(ip);
   const read = (message: Message): Omit<HostPath, "nic"> | undefined => {
-    const route = readPrefixRoute(message);
+    const route = readPrefixRoute(message, family);
     if (route?.type !== routeType.unicast) return undefined;
     const attributes = readAttributes(message.body, FIXED_BYTES);
     const via = attributes.has(OTHER_FAMILY_HOP) ? undefined : (route.gateway ?? ip);
     return { link: route.link, via, source: readIp(attributes.get(SOURCE)) };
   };
   const body = Buffer.concat([
-    everyIpv4Entry().fill(32, 1, 2),
+    everyEntry(family).fill(familyBits(family), 1, 2),
     attribute(rta.destination, ipBytes(ip)),
   ]);
   try {
@@ -165,6 +189,6 @@ function request(op: "set" | "delete", route: PeerRoute): NetlinkRequest {
   const onLink = route.link === undefined ? {} : { link: route.link, flags: ON_LINK };
   // Without a metric, a deletion matches any.
   return op === "set"
-    ? routeRequest("add", { ...fields, ...onLink, metric: METRIC }, what)
+    ? routeRequest("add", { ...fields, ...onLink, metric: METRIC[route.block.family] }, what)
     : routeRequest(op, fields, what);
 }

@@ -4,6 +4,11 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { formatPrefix, overlaps, parsePrefix } from "#core/address/prefix.ts";
 import { isSame } from "#core/cluster/move.ts";
+import { BrokerError } from "#core/errors.ts";
+import { isCloud } from "#core/platforms.ts";
+import { readCluster } from "#cluster/cluster-settings.ts";
+import { clusterPrefixOf } from "#cluster/ipv6-prefix.ts";
+import type { ClusterConfig } from "#cluster/records.ts";
 import { freeBlocks } from "#cluster/growth/further-blocks.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import { sendHome, straysOf } from "#cluster/moves/send-home.ts";
@@ -24,8 +29,8 @@ import { isUntouched } from "#state/provisioning-journal.ts";
 export interface ClusterSubnetOptions<Plan> {
   readonly open: () => Promise<CentralStore>;
   readonly dryRun: boolean;
-  /** What is to be done with a subnet; throws when it cannot be. */
-  readonly plan: (subnet: string) => Plan;
+  /** What is to be done with a subnet; throws when it cannot be. `ipv6Prefix`: the cluster's, if it has one. */
+  readonly plan: (subnet: string, ipv6Prefix?: string) => Plan;
 }
 
 const newcomerOf = (config: Pick<Config, "nodeName" | "stateDir">) => ({
@@ -98,8 +103,23 @@ export async function planWithSubnet<Plan>(
     about: {},
   };
   // First without taking anything: flags that make no sense must not cost the cluster a block.
-  const foreseen = plan(formatPrefix(await foreseeSubnet(central, newcomer)));
+  const likely = formatPrefix(await foreseeSubnet(central, newcomer));
+  const ipv6Prefix = sharedPrefix((await readCluster(central)).config, config.ipv6Prefix);
+  const foreseen = plan(likely, ipv6Prefix);
   if (dryRun) return foreseen;
   using _held = lockProvisioning(config);
-  return plan(formatPrefix(await takeSubnet(central, newcomer)));
+  return plan(formatPrefix(await takeSubnet(central, newcomer)), ipv6Prefix);
+}
+
+/** Throws `invalid-config` where the node is given another prefix than that of its local cluster. */
+function sharedPrefix(cluster: ClusterConfig, given: string | undefined): string | undefined {
+  const [shared, own] = [clusterPrefixOf(cluster), parsePrefix(given ?? "")].map(
+    (prefix) => prefix && formatPrefix(prefix),
+  );
+  if (own === undefined || own === shared || isCloud(cluster.platform)) return shared;
+  throw new BrokerError(
+    "invalid-config",
+    `the cluster's IPv6 prefix is ${shared ?? "none"}, not ${own}: all its nodes have the same one`,
+    { hint: `leave ipv6-prefix out here, and run cocoon-net cluster edit --ipv6-prefix ${own}` },
+  );
 }

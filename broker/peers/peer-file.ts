@@ -16,7 +16,13 @@ const schema = z.object({
   ranges: z.array(z.string()),
   reserved: z.array(z.string()),
   peers: z.array(
-    z.object({ node: z.string(), address: z.optional(z.string()), blocks: z.array(z.string()) }),
+    z.object({
+      node: z.string(),
+      address: z.optional(z.string()),
+      linkLocal: z.optional(z.string()),
+      ipv6Address: z.optional(z.string()),
+      blocks: z.array(z.string()),
+    }),
   ),
 });
 
@@ -31,9 +37,11 @@ export async function readPeerFile(path: string): Promise<PeerList | undefined> 
   return {
     ranges: prefixes(ranges),
     reserved: prefixes(reserved),
-    peers: peers.map(({ node, address = "", blocks }) => ({
+    peers: peers.map(({ node, address = "", linkLocal, ipv6Address, blocks }) => ({
       node,
       address: parseIp(address),
+      ...(linkLocal && { linkLocal: parseIp(linkLocal) }),
+      ...(ipv6Address && { ipv6Address: parseIp(ipv6Address) }),
       blocks: prefixes(blocks),
     })),
   };
@@ -43,9 +51,11 @@ export const peerFileText = ({ ranges, reserved = [], peers }: PeerList): string
   `${JSON.stringify({
     ranges: ranges.map(formatPrefix),
     reserved: reserved.map(formatPrefix),
-    peers: peers.map(({ node, address, blocks }) => ({
+    peers: peers.map(({ node, address, linkLocal, ipv6Address, blocks }) => ({
       node,
       address,
+      linkLocal,
+      ipv6Address,
       blocks: blocks.map(formatPrefix),
     })),
   })}\n`;

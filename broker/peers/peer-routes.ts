@@ -18,6 +18,7 @@ import { problemOf } from "#core/problems/table.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import { type Task, runTasks } from "#broker/task.ts";
 import type { Health } from "#broker/telemetry/health.ts";
+import { ipv6Peers, listOf, only } from "./families.ts";
 import { peerFileText, readPeerFile, writePeerFile } from "./peer-file.ts";
 import { isVirtual } from "./node-address.ts";
 import { type SendEchoes, createRouteProbes } from "./route-probes.ts";
@@ -45,9 +46,10 @@ export interface PeerRoutePort {
 
 export interface PeerRouteOptions {
   readonly port: PeerRoutePort;
+  readonly ipv6Port?: PeerRoutePort;
   /** Where the list is kept. */
   readonly path: string;
-  /** The blocks and single addresses that this node serves. */
+  /** The blocks and single addresses that this node serves, of both families. */
   readonly own: () => readonly Prefix[];
   /** Whether a routing daemon announces them. */
   readonly isAnnounced: boolean;
@@ -117,6 +119,25 @@ export async function openPeerRoutes(
   });
   let rangesChanged: (() => void) | undefined;
   let mayHaveRoutes = stored !== undefined;
+  let mayHaveIpv6 = true;
+
+  /** Undefined where IPv6 routes are neither wanted nor left. */
+  async function planIpv6(all: PeerList, own: readonly Prefix[], ipv4: HostRouting) {
+    const { ipv6Port } = options;
+    const { list: peers, paths: onLink } = ipv6Peers(all, ipv4);
+    const isWanted = peers.ranges.length + own.length > 0;
+    if (ipv6Port === undefined || !(isWanted || mayHaveIpv6)) return undefined;
+    const host = await ipv6Port.observe();
+    mayHaveIpv6 = isWanted || host.ours.length > 0;
+    const distant = distantNodes(peers, host).filter((ip) => !onLink.has(ip));
+    const paths = new Map([...onLink, ...(await ipv6Port.paths(distant))]);
+    const plan = planPeerRoutes(peers, own, { ...host, paths });
+    const apply = async (isAnnounced: boolean): Promise<readonly Error[]> => [
+      ...(await ipv6Port.apply(plan)),
+      ...(await ipv6Port.announce(isAnnounced ? own : [])),
+    ];
+    return { ...plan, ranges: guestRanges(peers, host), apply };
+  }
 
   async function persist(text: string | undefined): Promise<void> {
     if (text === stored) return;
@@ -135,23 +156,28 @@ export async function openPeerRoutes(
     mayHaveRoutes = true;
     if (wanted !== undefined) await persist(peerFileText(wanted));
     const host = await port.observe();
-    const [peers, own] = [wanted ?? NO_PEERS, options.own()];
+    const [all, served] = [wanted ?? NO_PEERS, options.own()];
+    const [peers, own] = [listOf(4, all), only(4, served)];
+    const ipv6 = await planIpv6(all, only(6, served), host);
     const paths = await port.paths(distantNodes(peers, host));
     const plan = planPeerRoutes(peers, own, { ...host, paths });
     const before = [ranges, nics];
-    [ranges, nics] = [guestRanges(peers, host), plan.nics];
+    ranges = [...guestRanges(peers, host), ...(ipv6?.ranges ?? [])];
+    nics = [...new Set([...plan.nics, ...(ipv6?.nics ?? [])])];
     if (!isDeepStrictEqual(before, [ranges, nics])) rangesChanged?.();
     const reports = [
-      ...unroutedReports(plan.unrouted),
+      ...unroutedReports([...plan.unrouted, ...(ipv6?.unrouted ?? [])]),
       ...host.addresses
         .filter((one) => one.ip === peers.self && isVirtual(one, host.addresses))
         .map(({ ip }) => problemOf("peer-routes/virtual-address", { address: ip })),
     ];
     health.warn(ROUTES, () => [...reports, ...probeReports(probes.findings())]);
+    const isAnnounced = wanted !== undefined && options.isAnnounced;
     const [refusal] = [
       ...(await port.apply(plan)),
       ...(await port.proxy(plan.hosted, plan.nics)),
-      ...(await port.announce(wanted !== undefined && options.isAnnounced ? own : [])),
+      ...(await port.announce(isAnnounced ? own : [])),
+      ...((await ipv6?.apply(isAnnounced)) ?? []),
     ];
     const ownBlocks = own.flatMap((block) => {
       const gateway = host.gateways?.find((ip) => containsIp(block, ip));

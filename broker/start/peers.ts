@@ -2,6 +2,7 @@
 
 import { join } from "node:path";
 import { singlePrefix } from "#core/address/prefix.ts";
+import { twinPrefix } from "#core/address/twin.ts";
 import { isCloud } from "#core/platforms.ts";
 import { furtherPrefixes, hostedAddresses, isInService } from "#core/holdings/holdings.ts";
 import { openPeerRoutePort } from "#broker/linux/peer-routes.ts";
@@ -12,6 +13,7 @@ import type { Served } from "#broker/setup/served.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
 import { PEERS_FILE } from "#state/member-file.ts";
+import { ipv6PrefixOf } from "#state/pool-ipv6.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
 
 interface Parts {
@@ -28,14 +30,17 @@ export async function wirePeerRoutes(parts: Parts): Promise<PeerRoutes> {
   const routes = await openPeerRoutes(
     {
       port: openPeerRoutePort(netlink, bridge),
+      ipv6Port: openPeerRoutePort(netlink, bridge, 6),
       path: join(stateDir, PEERS_FILE),
       own() {
         const holdings = holdingsOf(served.recorded);
-        return [
+        const prefix = ipv6PrefixOf(served.recorded);
+        const own = [
           holdings.first.subnet,
           ...furtherPrefixes(holdings, isInService),
           ...hostedAddresses(holdings).map(singlePrefix),
         ];
+        return prefix === undefined ? own : [...own, ...own.map((one) => twinPrefix(prefix, one))];
       },
       isAnnounced: served.config.bgp,
       health,

@@ -8,6 +8,7 @@ import { type ReclaimRules, type Thresholds, USUAL_RULES } from "#core/cluster/r
 import { BrokerError } from "#core/errors.ts";
 import { isCloud } from "#core/platforms.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
+import { NO_PREFIX, refuseOverlappingPrefix } from "#cluster/ipv6-prefix.ts";
 import { keepPoolsOffBlocks } from "#cluster/pools-apart.ts";
 import {
   addedRanges,
@@ -36,6 +37,7 @@ interface Options {
   readonly reserve?: readonly Prefix[];
   readonly platform?: string;
   readonly routes?: "on" | "off";
+  readonly ipv6Prefix?: string;
   readonly reclaim?: ReclaimRules["reclaim"];
   readonly threshold?: Partial<Thresholds>;
   readonly dryRun?: boolean;
@@ -54,6 +56,7 @@ export async function initCluster(context: Context, command: Command): Promise<v
     reserved: options.reserve ?? [],
     platform: options.platform ?? "local",
     routes: options.routes === undefined ? !isCloud(options.platform) : options.routes === "on",
+    ipv6Prefix: options.ipv6Prefix,
     ...rulesOf(options, USUAL_RULES),
   };
   if (claim.length === 0) checkSettings(given);
@@ -103,9 +106,11 @@ export async function changeSettings(context: Context, command: Command): Promis
     reserved: options.reserve ?? before.reserved,
     platform: options.platform ?? before.platform,
     ...(options.routes && { routes: options.routes === "on" }),
+    ipv6Prefix: options.ipv6Prefix ?? before.ipv6Prefix,
     ...rulesOf(options, before),
   };
   checkSettings(after);
+  refuseOverlappingPrefix(before, after);
   refuseStranding(before, after, await readBlocks(central.store, central.keys));
   await keepPoolsOffBlocks(central, addedRanges(before, after), claim);
   const changes = changesOf(before, after);
@@ -174,6 +179,7 @@ const inWords = (config: ClusterConfig): readonly (readonly [name: string, value
   ["reserved", config.reserved.map(formatPrefix).join(" ") || "none"],
   ["platform", config.platform],
   ["routes", config.routes === true ? "on" : "off"],
+  ["ipv6Prefix", config.ipv6Prefix ?? NO_PREFIX],
   ["reclaim", config.reclaim],
   ["thresholds", thresholdsInWords(config.thresholds)],
 ];

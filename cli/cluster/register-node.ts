@@ -56,8 +56,12 @@ async function takePool(context: Context, config: Config): Promise<void> {
   const facts = { ...readLocalFacts(), existing: undefined };
   const { pool, ...plan } = await planInCluster(context, config, {
     dryRun: false,
-    plan: (subnet) =>
-      planAdoption({ ...config, platform, makeDefault, subnet }, facts, rfc3339(context.now())),
+    plan: (subnet, ipv6Prefix) =>
+      planAdoption(
+        { ...config, platform, makeDefault, subnet, ipv6Prefix },
+        facts,
+        rfc3339(context.now()),
+      ),
   });
   await writePool(context, config, { pool, existing: undefined });
   for (const text of [...plan.warnings, ...warnings]) context.terminal.err(`warning: ${text}\n`);

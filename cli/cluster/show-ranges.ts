@@ -29,6 +29,7 @@ export async function showRanges(context: Context, command: Command): Promise<vo
     prefixLength,
     reserved,
     routes,
+    ipv6Prefix: config.ipv6Prefix,
     reclaim,
     thresholds,
     ranges: ranges.map((use) => ({ ...use, range: formatPrefix(use.range) })),
@@ -40,6 +41,7 @@ export async function showRanges(context: Context, command: Command): Promise<vo
       ["a node gets", `a /${prefixLength}`],
       ["reserved", reserved.length === 0 ? "nothing" : reserved.join(" ")],
       ["routes", routes ? "on" : "off"],
+      ...(config.ipv6Prefix === undefined ? [] : [["IPv6 prefix", config.ipv6Prefix] as const]),
       ["reclaim", `${reclaim} (${thresholdsInWords(thresholds)})`],
     ]);
     return `${settings}\n${rangeTable(ranges)}`;

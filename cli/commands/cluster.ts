@@ -1,6 +1,8 @@
 // cocoon-net cluster: the ranges that nodes get their blocks from, and the settings that all of them share.
 
 import { Command, InvalidArgumentError, Option } from "commander";
+import { formatPrefix } from "#core/address/prefix.ts";
+import { parseIpv6Prefix } from "#core/address/twin.ts";
 import { RECLAIM_MODES, type Thresholds, USUAL_THRESHOLDS } from "#core/cluster/reclaim-rules.ts";
 import { BrokerError } from "#core/errors.ts";
 import { PLATFORMS, type Platform } from "#core/platforms.ts";
@@ -47,6 +49,12 @@ const withSettings = (command: Command): Command =>
           "--routes <mode>",
           "on: nodes on platform local route each other's blocks; the default of a new local cluster",
         ).choices(["on", "off"]),
+      )
+      .addOption(
+        new Option(
+          "--ipv6-prefix <cidr|none>",
+          "the IPv6 prefix of all nodes on platform local (docs/ipv6.md)",
+        ).argParser(ipv6PrefixOf),
       )
       .addOption(
         new Option(
@@ -133,6 +141,12 @@ function lengthOf(text: string): number {
   throw new BrokerError("invalid-request", `--prefix-length ${text} is not from 8 to 30`, {
     hint: `a /${USUAL_LENGTH} has 253 addresses for containers and VMs`,
   });
+}
+
+/** The settings' check refuses what is no prefix. */
+function ipv6PrefixOf(text: string): string {
+  const prefix = parseIpv6Prefix(text);
+  return typeof prefix === "string" ? text : formatPrefix(prefix);
 }
 
 function platformOf(text: string): Platform {

@@ -17,7 +17,10 @@ export interface Peer {
   readonly node: string;
   /** The next hop for its blocks; undefined where the node has recorded none. */
   readonly address: Ip | undefined;
-  /** A single address may lie inside another node's block. */
+  /** The next hops for its IPv6 blocks: on a shared link, and otherwise. */
+  readonly linkLocal?: Ip | undefined;
+  readonly ipv6Address?: Ip | undefined;
+  /** Of both families. A single address may lie inside another node's block. */
   readonly blocks: readonly Prefix[];
 }
 
@@ -54,6 +57,8 @@ export interface HostRouting {
     readonly ip: Ip;
     readonly network: Prefix;
     readonly nic: string;
+    /** The interface's index. */
+    readonly link?: number;
     readonly deprecated?: true | undefined;
   }[];
   /** The addresses of the guests' bridge. */
@@ -70,6 +75,7 @@ export type UnroutedReason =
   | "disputed"
   | "host-network"
   | "no-address"
+  | "no-ipv6-address"
   | "bad-next-hop"
   | "same-address"
   | "unreachable";
@@ -113,7 +119,7 @@ const isOnLink = ({ addresses }: Pick<HostRouting, "addresses">, address: Ip): b
 export const distantNodes = ({ peers }: PeerList, host: HostRouting): readonly Ip[] =>
   peers.flatMap(({ address }) => (address === undefined || isOnLink(host, address) ? [] : address));
 
-/** `own`: the blocks and single addresses that this node serves. */
+/** For one family. `own`: the blocks and single addresses that this node serves. */
 export function planPeerRoutes(
   list: PeerList,
   own: readonly Prefix[],
@@ -145,7 +151,7 @@ export function planPeerRoutes(
     const via = foreign.has(text) ? foreign.get(text) : path.via;
     nics.add(path.nic);
     if (via !== undefined && !foreign.has(text)) wanted.set(text, { block, via, link: path.link });
-    if (near === undefined || via !== address)
+    if (block.family === 4 && (near === undefined || via !== address))
       indirect.push({
         node,
         address,
@@ -160,11 +166,10 @@ export function planPeerRoutes(
     const { node, address, prefix: block } = claim;
     const skip = (reason: UnroutedReason): void =>
       void unrouted.push({ node, address, block, reason });
-    if (block.family !== 4 || !list.ranges.some((range) => containsPrefix(range, block)))
-      skip("outside-ranges");
+    if (!list.ranges.some((range) => containsPrefix(range, block))) skip("outside-ranges");
     else if (disputed.has(claim)) skip("disputed");
     else if (host.addresses.some(({ network }) => overlaps(network, block))) skip("host-network");
-    else if (address === undefined) skip("no-address");
+    else if (address === undefined) skip(block.family === 4 ? "no-address" : "no-ipv6-address");
     else if (host.addresses.some(({ ip }) => ip === address)) skip("same-address");
     else if (isGuestAddress(list, address)) skip("bad-next-hop");
     else route(node, address, block);
@@ -213,9 +218,9 @@ export function guestRanges(list: PeerList, host: Pick<HostRouting, "addresses">
     .flatMap(({ blocks }) => blocks)
     .filter((block) => reserved.some((part) => overlaps(part, block)))
     .filter((block) => ranges.some((range) => containsPrefix(range, block)));
-  return [...ranges.flatMap((range) => without(range, reserved)), ...inReserved]
-    .flatMap((range) => without(range, networks))
-    .filter(({ family }) => family === 4);
+  return [...ranges.flatMap((range) => without(range, reserved)), ...inReserved].flatMap((range) =>
+    without(range, networks),
+  );
 }
 
 function without(range: Prefix, holes: readonly Prefix[]): readonly Prefix[] {
