@@ -33,6 +33,8 @@ export interface HostRoute {
   readonly ip: Ip;
   /** The permanent neighbour that stands beside the route, if any. */
   readonly mac?: Mac;
+  /** The route or neighbour of only one of the address and its IPv6 twin is right. */
+  readonly isPartial?: true;
 }
 
 /** Something of another owner in the kernel that stands on one address. */

@@ -1,6 +1,6 @@
 // Checks the IPv6 prefix that init or adopt is about to record.
 
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { type Ip, ipFromNumber } from "#core/address/address.ts";
 import { containsIp, formatPrefix, overlaps, parsePrefix, prefixOf } from "#core/address/prefix.ts";
 import { isCloud } from "#core/platforms.ts";
@@ -9,6 +9,7 @@ import { ipv6Fault } from "#state/pool-ipv6.ts";
 import { refuse } from "./node-subnet.ts";
 
 const ADDRESS_TABLE = "/proc/net/if_inet6";
+const DISABLED = "/proc/sys/net/ipv6/conf/all/disable_ipv6";
 
 /** Throws `invalid-config`. `before` is the prefix that pool.json has now. */
 export function refuseIpv6Prefix(
@@ -42,15 +43,17 @@ export function refuseIpv6Prefix(
 
 /** Unlike `os.networkInterfaces`, the table includes links that are down. */
 function hostAddresses(): readonly { nic: string; ip: Ip; length: number }[] {
-  let table: string;
-  try {
-    table = readFileSync(ADDRESS_TABLE, "utf8");
-  } catch {
+  if (!existsSync(ADDRESS_TABLE))
     throw refuse(
       `this kernel has no IPv6: ${ADDRESS_TABLE} is missing`,
       "remove ipv6.disable=1 from the kernel's command line and reboot, or give --ipv6-prefix none",
     );
-  }
+  if (readFileSync(DISABLED, "utf8").trim() !== "0")
+    throw refuse(
+      "IPv6 is disabled on this host",
+      "run sysctl -w net.ipv6.conf.all.disable_ipv6=0, or give --ipv6-prefix none",
+    );
+  const table = readFileSync(ADDRESS_TABLE, "utf8");
   return [...table.matchAll(/^(\w{32}) \w+ (\w+) \w+ \w+ +(\S+)$/gm)].map(
     ([, digits, length = "", nic = ""]) => ({
       nic,

@@ -2,9 +2,11 @@
 
 import type { SubnetFault } from "#core/address/node-subnet.ts";
 import { type Prefix, formatPrefix, parsePrefix } from "#core/address/prefix.ts";
-import { twinCollision } from "#core/address/twin.ts";
+import { type Twins, twinCollision } from "#core/address/twin.ts";
+import { servedBlocks } from "#core/holdings/holdings.ts";
 import { capabilitiesOf } from "#core/platforms.ts";
 import type { PoolFile } from "./pool-file.ts";
+import { holdingsOf } from "./pool-holdings.ts";
 
 /** Files never change, and every request asks for the prefix. */
 const parsed = new WeakMap<PoolFile, Prefix | undefined>();
@@ -14,6 +16,11 @@ export function ipv6PrefixOf(file: PoolFile): Prefix | undefined {
   if (file.ipv6Prefix === undefined) return undefined;
   if (!parsed.has(file)) parsed.set(file, parsePrefix(file.ipv6Prefix));
   return parsed.get(file);
+}
+
+export function twinsOf(file: PoolFile): Twins | undefined {
+  const prefix = ipv6PrefixOf(file);
+  return prefix && { prefix, ranges: servedBlocks(holdingsOf(file)).map(({ subnet }) => subnet) };
 }
 
 /** Why a node with these blocks cannot have its prefix; undefined if it can, or has none. The reason is a whole clause. */

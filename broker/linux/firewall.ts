@@ -1,10 +1,11 @@
 // iptables through the backend that holds the host's rules: nft or legacy, never both.
 
 import { readFileSync } from "node:fs";
+import type { Family } from "#core/address/address.ts";
 import { BrokerError, hasCode } from "#core/errors.ts";
 import { linesOf } from "#broker/firewall/iptables-rules.ts";
 import { incompatibleTables, readNativeChains } from "#broker/firewall/native-table.ts";
-import { NODE_TABLES, type NodeTable } from "#broker/node/machine.ts";
+import { NODE_TABLES, type NodeTable, iptablesOf } from "#broker/node/machine.ts";
 import { runCommand } from "./command.ts";
 
 export type FirewallBackend = "nft" | "legacy";
@@ -28,14 +29,18 @@ export const OWN_CHAINS = "COCOON-NET-";
 /** Seconds to wait for another program's iptables lock. */
 const LOCK_WAIT = "5";
 /** Where a kernel lists the legacy tables in use in this namespace. */
-const LEGACY_TABLES = "/proc/net/ip_tables_names";
+const LEGACY_TABLES = { 4: "/proc/net/ip_tables_names", 6: "/proc/net/ip6_tables_names" };
+const NFT_FAMILY = { 4: "ip", 6: "ip6" };
 
-export function openFirewall(): Firewall {
+export function openFirewall(family: Family = 4): Firewall {
   let backend: FirewallBackend | undefined;
   let native: readonly string[] = [];
   const observe = async (): Promise<FirewallState> => {
-    const nft = await unlessNoNftables(savedRules("nft"));
-    const saved = { nft: await withNativeTables(nft ?? ""), legacy: await savedRules("legacy") };
+    const nft = await unlessNoNftables(savedRules("nft", family));
+    const saved = {
+      nft: await withNativeTables(nft ?? "", family),
+      legacy: await savedRules("legacy", family),
+    };
     backend = nft === undefined ? "legacy" : await chooseBackend(saved);
     native = backend === "nft" ? incompatibleTables(nft ?? "") : [];
     const text = saved[backend];
@@ -47,26 +52,34 @@ export function openFirewall(): Firewall {
     async restore(text) {
       const chosen = backend ?? (await observe()).backend;
       const table = native.find((name) => text.startsWith(`*${name}\n`));
-      const rest = table === undefined ? text : await deleteJumps(table, text);
-      await runCommand(`iptables-${chosen}-restore`, ["-w", LOCK_WAIT, "--noflush"], rest);
+      const rest = table === undefined ? text : await deleteJumps(family, table, text);
+      await runCommand(
+        `${iptablesOf(family)}-${chosen}-restore`,
+        ["-w", LOCK_WAIT, "--noflush"],
+        rest,
+      );
     },
     async dropEmpty(table) {
       const { backend: chosen, tables } = await observe();
       if (chosen !== "nft" || !isEmpty(tables[table])) return;
-      await unlessNotInstalled(runCommand("nft", ["delete", "table", "ip", table]));
+      await unlessNotInstalled(runCommand("nft", ["delete", "table", NFT_FAMILY[family], table]));
     },
   };
 }
 
 /** Adds the tables that iptables cannot print. It can still print and change single chains of them. */
-async function withNativeTables(saved: string): Promise<string> {
+async function withNativeTables(saved: string, family: Family): Promise<string> {
   const incompatible = incompatibleTables(saved);
   const lines = [saved];
   for (const table of NODE_TABLES.filter((name) => incompatible.includes(name))) {
     lines.push(`*${table}`);
-    const listing = await unlessNotInstalled(runCommand("nft", ["list", "table", "ip", table]));
+    const listing = await unlessNotInstalled(
+      runCommand("nft", ["list", "table", NFT_FAMILY[family], table]),
+    );
     for (const [chain, { policy, rules }] of readNativeChains(listing)) {
-      const exact = chain.startsWith(OWN_CHAINS) ? await listChain(table, chain) : undefined;
+      const exact = chain.startsWith(OWN_CHAINS)
+        ? await listChain(family, table, chain)
+        : undefined;
       lines.push(`:${chain} ${policy} [0:0]`, ...(exact ?? rules));
     }
     lines.push("COMMIT");
@@ -75,23 +88,27 @@ async function withNativeTables(saved: string): Promise<string> {
 }
 
 /** iptables cannot search a chain that it cannot print. nft deletes our jumps instead; the other lines are returned. */
-async function deleteJumps(table: string, text: string): Promise<string> {
+async function deleteJumps(family: Family, table: string, text: string): Promise<string> {
   const deletion = new RegExp(`^-D (\\w+) -j (${OWN_CHAINS}\\w+)\n`, "gm");
   const [, from, chain] = [...text.matchAll(deletion)][0] ?? [];
   if (from === undefined) return text;
-  const listing = await runCommand("nft", ["-a", "list", "chain", "ip", table, from]);
+  const listing = await runCommand("nft", ["-a", "list", "chain", NFT_FAMILY[family], table, from]);
   const jump = new RegExp(`^\t+(?:counter [\\w ]+ )?jump ${chain} # handle (\\d+)$`, "gm");
   const deletions = [...listing.matchAll(jump)].map(
-    ([, handle]) => `delete rule ip ${table} ${from} handle ${handle}\n`,
+    ([, handle]) => `delete rule ${NFT_FAMILY[family]} ${table} ${from} handle ${handle}\n`,
   );
   await runCommand("nft", ["-f", "-"], deletions.join(""));
   return text.replaceAll(deletion, "");
 }
 
 /** Undefined if the chain has rules that iptables cannot print. */
-async function listChain(table: NodeTable, chain: string): Promise<readonly string[] | undefined> {
+async function listChain(
+  family: Family,
+  table: NodeTable,
+  chain: string,
+): Promise<readonly string[] | undefined> {
   try {
-    const listed = await runCommand("iptables-nft", ["-t", table, "-S", chain]);
+    const listed = await runCommand(`${iptablesOf(family)}-nft`, ["-t", table, "-S", chain]);
     return listed.split("\n").filter((line) => line.startsWith("-A "));
   } catch (thrown) {
     if (thrown instanceof BrokerError && thrown.message.includes("incompatible")) return undefined;
@@ -119,9 +136,9 @@ function countRules(saved: string): { foreign: number; ours: number } {
  * Every table in use. Never one table by name: that would load the legacy module, and nft would show a table that does not
  * exist.
  */
-export async function savedRules(backend: FirewallBackend): Promise<string> {
-  if (backend === "legacy" && legacyTables() === "") return "";
-  return unlessNotInstalled(runCommand(`iptables-${backend}-save`, []));
+export async function savedRules(backend: FirewallBackend, family: Family = 4): Promise<string> {
+  if (backend === "legacy" && legacyTables(family) === "") return "";
+  return unlessNotInstalled(runCommand(`${iptablesOf(family)}-${backend}-save`, []));
 }
 
 /** A host without the program has no rules to see; writing some then fails and says so. */
@@ -154,9 +171,9 @@ const isEmpty = (lines: readonly string[]): boolean =>
   );
 
 /** Empty while nobody uses that backend in this namespace. */
-export function legacyTables(): string {
+export function legacyTables(family: Family = 4): string {
   try {
-    return readFileSync(LEGACY_TABLES, "utf8").trim();
+    return readFileSync(LEGACY_TABLES[family], "utf8").trim();
   } catch (thrown) {
     if (isMissing(thrown)) return "";
     throw thrown;

@@ -1,6 +1,7 @@
 // The machine as node set-up needs it: links, sysctls, iptables and what must outlive the broker.
 
-import type { NodePorts } from "#broker/node/machine.ts";
+import type { Family } from "#core/address/address.ts";
+import type { NodeFirewall, NodePorts } from "#broker/node/machine.ts";
 import { readBootId } from "./boot.ts";
 import { legacyTableSizes, nftChainSizes } from "./chain-sizes.ts";
 import { legacyTables, openFirewall } from "./firewall.ts";
@@ -28,6 +29,7 @@ export function openNodePorts(netlink: Netlink, memoryPath: string, health?: War
     sysctls,
     firewall: openFirewall(),
     routing: openRouting(netlink),
+    ipv6: { firewall: openFirewall(6), routing: openRouting(netlink, 6) },
     deleteFlows,
     tables: openTables(),
     memory: openNodeMemory(memoryPath, readBootId(), health),
@@ -42,20 +44,22 @@ export function rememberNodePorts(ports: NodePorts, setsPort?: number): NodePort
     countChanges({ protocol: protocol.netfilter, groups: NFTABLES }, setsPort),
   );
   const held = undo.move();
+  const remembered = (firewall: NodeFirewall, family: Family): NodeFirewall => ({
+    ...firewall,
+    watch: (changed) => watchChanges(rules, changed),
+    sizes: (backend, chains) =>
+      backend === "legacy" ? legacyTableSizes(family) : nftChainSizes(chains, family),
+    // Nobody tells of the legacy tables.
+    observe: untilChanged(
+      () => (legacyTables(family) === "" ? rules.count() : undefined),
+      () => firewall.observe(),
+    ),
+  });
   return {
     ...ports,
     links: { ...ports.links, observe: untilChanged(links.count, () => ports.links.observe()) },
-    firewall: {
-      ...ports.firewall,
-      watch: (changed) => watchChanges(rules, changed),
-      sizes: (backend, chains) =>
-        backend === "legacy" ? legacyTableSizes() : nftChainSizes(chains),
-      // Nobody tells of the legacy tables.
-      observe: untilChanged(
-        () => (legacyTables() === "" ? rules.count() : undefined),
-        () => ports.firewall.observe(),
-      ),
-    },
+    firewall: remembered(ports.firewall, 4),
+    ipv6: { ...ports.ipv6, firewall: remembered(ports.ipv6.firewall, 6) },
     [Symbol.dispose]: () => held.dispose(),
   };
 }

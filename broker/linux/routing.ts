@@ -1,6 +1,6 @@
-// The kernel's IPv4 routing rules, and the interfaces of its default routes (fib_rules.h, rtnetlink.h).
+// The kernel's routing rules, and the interfaces of its default routes (fib_rules.h, rtnetlink.h).
 
-import { type Ip, ip } from "#core/address/address.ts";
+import { type Family, type Ip, familyBits, ip, ipFamily } from "#core/address/address.ts";
 import type { NodeRouting, Sender } from "#broker/node/machine.ts";
 import { describeRule } from "#broker/node/policy-rules.ts";
 import { make } from "./links.ts";
@@ -13,10 +13,9 @@ import {
 } from "#broker/linux/netlink/netlink-codec.ts";
 import { NetlinkError, errno } from "#broker/linux/netlink/netlink-error.ts";
 import type { Netlink } from "#broker/linux/netlink/netlink.ts";
-import { readRule, ruleRequest } from "#broker/linux/netlink/policy-codec.ts";
+import { everyEntry, readRule, ruleRequest } from "#broker/linux/netlink/policy-codec.ts";
 import {
   FIXED_BYTES,
-  everyIpv4Entry,
   ipBytes,
   routeTowards,
   routeType,
@@ -25,22 +24,28 @@ import {
 
 const NEXT_HOP_BYTES = 8;
 /** One address of each half, because OpenVPN overrides the default route with two /1 routes. No packet is sent. */
-const FAR_AWAY: readonly Ip[] = [ip("64.0.0.1"), ip("191.0.0.1")];
+const FAR_AWAY = { 4: [ip("64.0.0.1"), ip("191.0.0.1")], 6: [ip("3000::1")] };
 
-export function openRouting(netlink: Netlink): NodeRouting {
+export function openRouting(netlink: Netlink, family: Family = 4): NodeRouting {
   return {
-    rules: () => netlink.dump(messageType.getRule, everyIpv4Entry(), readRule),
+    rules: () =>
+      netlink.dump(messageType.getRule, everyEntry(family), (rule) => readRule(rule, family)),
     changeRule: (op, rule) =>
       make(netlink, ruleRequest(op, rule, `the routing rule ${describeRule(rule)}`), [
         op === "add" ? errno.exists : errno.notFound,
       ]),
     async exits(sender) {
       const links: number[] = [];
-      for (const target of FAR_AWAY) links.push(...(await linksTowards(netlink, target, sender)));
+      for (const target of FAR_AWAY[family])
+        links.push(...(await linksTowards(netlink, target, sender)));
       return links;
     },
   };
 }
+
+/** Whether the node has a route to the global IPv6 addresses. */
+export const hasIpv6DefaultRoute = async (netlink: Netlink): Promise<boolean> =>
+  (await openRouting(netlink, 6).exits()).length > 0;
 
 /** The kernel's own lookup follows routing rules too, as wg-quick and Tailscale need. */
 async function linksTowards(
@@ -53,7 +58,7 @@ async function linksTowards(
       ? []
       : [attribute(rta.source, ipBytes(sender.ip)), attribute(rta.inputLink, uint32(sender.link))];
   const body = Buffer.concat([routeTowards(target), ...from]);
-  if (sender !== undefined) body.writeUInt8(32, 2);
+  if (sender !== undefined) body.writeUInt8(familyBits(ipFamily(target)), 2);
   try {
     return (await netlink.dump(messageType.getRoute, body, readOutputLinks, "entry")).flat();
   } catch (thrown) {

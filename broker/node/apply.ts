@@ -3,8 +3,8 @@
 import { containsIp } from "#core/address/prefix.ts";
 import type { Ip } from "#core/address/address.ts";
 import { toBrokerError } from "#core/errors.ts";
-import { type NodeNetwork, desiredNode } from "./desired.ts";
-import { diffNode } from "./diff.ts";
+import { type NodeNetwork, advertisementsKey } from "./desired.ts";
+import { diffNode, ruleSteps } from "./diff.ts";
 import {
   closeForwarding,
   closedForwarding,
@@ -12,6 +12,7 @@ import {
   opensForwarding,
   undroppedRanges,
 } from "./dropped-ranges.ts";
+import { observeRules } from "./firewall-text.ts";
 import { exitNics, someGuest } from "./exits.ts";
 import {
   type NodeProblem,
@@ -19,10 +20,11 @@ import {
   nameProblems,
   positionProblems,
 } from "./forward-problems.ts";
+import { ipv6Obstacle, prefixOverlaps, readIpv6Host } from "./ipv6-host.ts";
+import { desiredDualStack, ipv6ForwardingKey } from "./ipv6.ts";
 import {
   NODE_TABLES,
   type NodeLink,
-  type NodeMemory,
   type NodePorts,
   type NodeRules,
   type NodeTable,
@@ -30,6 +32,7 @@ import {
 } from "./machine.ts";
 import { type MovedUplink, movedUplink } from "./moved-uplink.ts";
 import { overlapProblems } from "./overlaps.ts";
+import { type Before, forget, remember } from "./remember.ts";
 import { type NodeStep, describeStep, itemOf, makeStep } from "./step.ts";
 import { judgeBridge } from "./takeover.ts";
 
@@ -65,9 +68,42 @@ export async function planNode(network: NodeNetwork, ports: NodePorts): Promise<
  * ranges cannot be written, those that stand stay, and where none stands the bridge forwards nothing.
  */
 export async function applyNode(network: NodeNetwork, ports: NodePorts): Promise<NodeReport> {
+  if (network.ipv6Prefix === undefined) return makeSteps(network, ports);
+  const made: NodeStep[] = [];
+  const error =
+    ipv6Obstacle(network, ports.sysctls) ??
+    (await writeIpv6Drops(network, ports, made).catch(toBrokerError));
+  if (error === undefined) return makeSteps(network, ports, made);
+  // IPv4 stays in service.
+  const report = await makeSteps({ ...network, ipv6Prefix: undefined, refusesIpv6: true }, ports);
+  return { ...report, problems: [...report.problems, { item: "IPv6", error }] };
+}
+
+/** The kernel cannot stop IPv6 forwarding for one interface, so the bridge gets IPv6 only once these rules stand. */
+async function writeIpv6Drops(
+  network: NodeNetwork,
+  ports: NodePorts,
+  made: NodeStep[],
+): Promise<undefined> {
+  if (!network.manageIptables) return;
+  const ipv6 = await ports.ipv6.firewall.observe();
+  const chains = desiredDualStack(network).chains.filter(({ family }) => family === 6);
+  for (const step of ruleSteps(chains, { ...ipv6, ipv6 }).filter(
+    (one) => dropsOf(one) === "missing",
+  )) {
+    remember(ports, [step], { ipv6Tables: unusedTables(ipv6) });
+    await makeStep(step, ports);
+    made.push(step);
+  }
+}
+
+async function makeSteps(
+  network: NodeNetwork,
+  ports: NodePorts,
+  made: NodeStep[] = [],
+): Promise<NodeReport> {
   const { steps, before, otherMtu, found, rules, released, moved } = await look(network, ports);
   remember(ports, steps, before);
-  const made: NodeStep[] = [];
   const undropped = undroppedRanges(network);
   const problems: NodeProblem[] = [...found];
   if (undropped !== undefined) problems.push({ item: "dropped ranges", error: undropped });
@@ -106,7 +142,7 @@ async function deleteUntranslatedFlows(
   network: NodeNetwork,
   ports: NodePorts,
 ): Promise<readonly NodeProblem[]> {
-  const { subnets } = desiredNode(network);
+  const { subnets } = desiredDualStack(network);
   const isGuest = (ip: Ip): boolean => subnets.some((subnet) => containsIp(subnet, ip));
   try {
     await ports.deleteFlows(
@@ -119,23 +155,12 @@ async function deleteUntranslatedFlows(
   }
 }
 
-/** A setting that has its earlier value again is the operator's. */
-function forget(ports: NodePorts, released: Readonly<Record<string, string>>): void {
-  const memory = ports.memory.load();
-  const entries = Object.entries(memory.sysctls);
-  const kept = entries.filter(
-    ([key, value]) => !(key in released) || (ports.sysctls.read(key) ?? value) !== value,
-  );
-  if (kept.length < entries.length)
-    ports.memory.save({ ...memory, sysctls: Object.fromEntries(kept) });
-}
-
 async function look(
   recorded: NodeNetwork,
   ports: NodePorts,
 ): Promise<{
   steps: readonly NodeStep[];
-  before: Pick<NodeMemory, "takenOver" | "newTables">;
+  before: Before;
   otherMtu: readonly NodeLink[];
   /** Problems that no step solves. */
   found: readonly NodeProblem[];
@@ -148,14 +173,21 @@ async function look(
   const sender = { bridge: recorded.bridge, guest: someGuest(recorded) };
   const exits = filters ? await exitNics(sender, links, ports.routing) : [];
   const network = { ...recorded, exitNics: exits };
-  const desired = desiredNode(network);
+  const host = await readIpv6Host(network, links, ports);
+  const desired = desiredDualStack(network, host);
   const { takenOver, sysctls: earlier } = ports.memory.load();
   const needed = new Set([...desired.sysctls, ...desired.bridgeSysctls].map(({ key }) => key));
   // Earlier releases turned rp_filter off, and other traffic may rely on that until the next boot.
   const isLeftOff = (key: string): boolean =>
     key.endsWith("/rp_filter") && ports.sysctls.read(key) === "0";
+  // Other programs may rely on IPv6 forwarding by now, and the host's own routes on accept_ra.
+  const staysOn = (key: string): boolean =>
+    key === ipv6ForwardingKey() ||
+    (key.endsWith("/accept_ra") &&
+      key !== advertisementsKey(network.bridge) &&
+      ports.sysctls.read(key) === "2");
   const released = Object.fromEntries(
-    Object.entries(earlier).filter(([key]) => !needed.has(key) && !isLeftOff(key)),
+    Object.entries(earlier).filter(([key]) => !needed.has(key) && !isLeftOff(key) && !staysOn(key)),
   );
   const { bridge: name, gateway, blocks = [] } = network;
   const bridge = judgeBridge({
@@ -167,7 +199,8 @@ async function look(
   });
   if (bridge.kind === "foreign") throw bridge.error;
   const master = bridge.kind === "absent" ? undefined : bridge.link.index;
-  const rules = desired.chains.length === 0 ? undefined : await ports.firewall.observe();
+  const rules = desired.chains.length === 0 ? undefined : await observeRules(desired.chains, ports);
+  const hasIpv6 = network.ipv6Prefix !== undefined;
   const sysctl = (key: string) => ports.sysctls.read(key);
   return {
     steps: diffNode(desired, {
@@ -176,15 +209,20 @@ async function look(
       keptMac: takenOver?.mac,
       sysctl,
       released,
-      policyRules: await ports.routing.rules(),
+      policyRules: [
+        ...(await ports.routing.rules()),
+        ...(hasIpv6 || host.wasSetUp === true ? await ports.ipv6.routing.rules() : []),
+      ],
       ...(rules === undefined ? {} : { rules }),
     }),
     before: {
       ...(bridge.kind === "adoptable" ? { takenOver: asFound(bridge.link) } : {}),
       ...(rules === undefined ? {} : { newTables: unusedTables(rules) }),
+      ...(hasIpv6 ? { ipv6Tables: rules?.ipv6 === undefined ? [] : unusedTables(rules.ipv6) } : {}),
     },
     found: [
       ...overlapProblems(network, links, ports.sysctls),
+      ...prefixOverlaps(network, links),
       ...(rules === undefined
         ? []
         : [
@@ -215,31 +253,3 @@ const asFound = ({ index, mtu, mac }: NodeLink): TakenOver => ({
 /** A table that iptables-save does not show has never been used. */
 const unusedTables = (rules: NodeRules): readonly NodeTable[] =>
   NODE_TABLES.filter((table) => rules.tables[table].length === 0);
-
-/** Switches of the bridge that only some settings turn on. A bridge that does not exist yet has them off. */
-const OPTIONAL_SWITCH = /\/(disable_ipv6|proxy_arp)$/;
-
-/** Written before the first change, so that a broker killed half-way leaves a node that can still be undone. */
-function remember(
-  ports: NodePorts,
-  due: readonly NodeStep[],
-  before: Pick<NodeMemory, "takenOver" | "newTables">,
-): void {
-  if (due.length === 0) return;
-  const memory = ports.memory.load();
-  const values: Record<string, string> = { ...memory.sysctls };
-  for (const step of due) {
-    if (step.step !== "set-sysctl") continue;
-    const earlier = step.before ?? (OPTIONAL_SWITCH.test(step.key) ? "0" : undefined);
-    if (earlier !== undefined) values[step.key] ??= earlier;
-  }
-  const { takenOver } = before;
-  const newTables = [...new Set([...(memory.newTables ?? []), ...(before.newTables ?? [])])];
-  const next: NodeMemory = {
-    ...memory,
-    sysctls: values,
-    ...(takenOver === undefined ? {} : { takenOver }),
-    ...(newTables.length === 0 ? {} : { newTables }),
-  };
-  if (JSON.stringify(next) !== JSON.stringify(memory)) ports.memory.save(next);
-}

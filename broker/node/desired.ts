@@ -2,6 +2,7 @@
 
 import type { Platform } from "#core/platforms.ts";
 import {
+  type Family,
   type Ip,
   type Mac,
   familyBits,
@@ -14,6 +15,7 @@ import type { NodeBlock } from "#core/space/pool.ts";
 import { type BridgeBlocks, blocksOf, lentSubnets, sharedSubnets } from "./bridge-blocks.ts";
 import { isGoRule } from "./go-rules.ts";
 import type { DesiredSysctl, NodeTable } from "./machine.ts";
+import { destination, ofFamily, postroutingRules } from "./nat-rules.ts";
 import { sourceCheckSysctls } from "./source-checks.ts";
 import { coverOf } from "./uplinks.ts";
 
@@ -41,9 +43,17 @@ export interface NodeNetwork extends BridgeBlocks {
   /** Guests' ports cannot talk to one another below the router; `strict`: nor through it. */
   readonly guestIsolation: boolean | "strict";
   readonly manageIptables: boolean;
+  readonly ipv6Prefix?: Prefix | undefined;
+  /** Absent: a private prefix is masqueraded, and a global one is not. */
+  readonly masqueradesIpv6?: boolean | undefined;
+  /** The node has a prefix that it cannot serve safely, so the bridge takes no IPv6. */
+  readonly refusesIpv6?: boolean;
+  /** Ranges that the uplink's router sends here as a whole. */
+  readonly routedHere?: readonly Prefix[];
 }
 
 export interface DesiredChain {
+  readonly family: Family;
   readonly table: NodeTable;
   /** The built-in chain that jumps to ours. */
   readonly from: string;
@@ -59,7 +69,7 @@ export interface DesiredNode {
   readonly bridge: { readonly name: string; readonly mac: Mac; readonly mtu: number };
   /** The bridge's addresses. */
   readonly gateways: readonly { readonly ip: Ip; readonly length: number }[];
-  /** The IPv4 subnets behind the bridge. */
+  /** The subnets behind the bridge. */
   readonly subnets: readonly Prefix[];
   /** Interfaces that are up and carry no IPv4 address. */
   readonly bareNics: readonly string[];
@@ -86,7 +96,9 @@ export function desiredNode(network: NodeNetwork): DesiredNode {
   return {
     bridge: { name: bridge, mac: bridgeMac(gateway), mtu },
     gateways: blocksOf(network).map(gatewayIn),
-    subnets: ofIpv4(blocksOf(network).map(({ subnet }) => subnet)).concat(sourceCidrs),
+    subnets: blocksOf(network)
+      .flatMap(({ subnet }) => (subnet.family === 4 ? subnet : []))
+      .concat(sourceCidrs),
     bareNics: network.secondaryNics,
     bridgeSysctls: bridgeSysctlsOf(bridge),
     sysctls: sysctlsOf(network),
@@ -95,7 +107,7 @@ export function desiredNode(network: NodeNetwork): DesiredNode {
 }
 
 /** A shared subnet must not be routed to the bridge as a whole. */
-const gatewayIn = ({ subnet, gateway, ips }: NodeBlock) => ({
+export const gatewayIn = ({ subnet, gateway, ips }: NodeBlock) => ({
   ip: gateway,
   length: ips === undefined ? subnet.length : familyBits(subnet.family),
 });
@@ -132,8 +144,10 @@ function bridgeSysctlsOf(bridge: string): readonly DesiredSysctl[] {
 
 function sysctlsOf(network: NodeNetwork): readonly DesiredSysctl[] {
   const { bridge, subnet, guestIsolation } = network;
-  // No rule is made for an IPv6 range: the node takes no IPv6 from the bridge, and so forwards none to the range either.
-  const refusesIpv6 = subnet.family === 4 && network.dropCidrs.some(({ family }) => family === 6);
+  // Without a prefix no rule is made for an IPv6 range: the node takes no IPv6 from the bridge, and so forwards none to the range.
+  const hasNoRules = subnet.family === 4 && network.ipv6Prefix === undefined;
+  const refusesIpv6 =
+    network.refusesIpv6 ?? (hasNoRules && network.dropCidrs.some(({ family }) => family === 6));
   const isSplit = sharedSubnets(network).length + lentSubnets(network).length > 0;
   const exactly = (key: string, value: number): DesiredSysctl => ({ key, value, rule: "exactly" });
   return [
@@ -150,15 +164,16 @@ function sysctlsOf(network: NodeNetwork): readonly DesiredSysctl[] {
     ...(isSplit ? [exactly(`net/ipv4/conf/${bridge}/proxy_arp`, 1)] : []),
     // The kernel's own way is to answer for others after up to 0.8 s.
     ...(isSplit && guestIsolation !== true ? [noProxyDelay(bridge)] : []),
-    ...[`ipv${ipFamily(network.gateway)}`].flatMap((family) =>
-      NEIGHBOUR_THRESHOLDS.map((value, index): DesiredSysctl => ({
-        key: `net/${family}/neigh/default/gc_thresh${index + 1}`,
-        value,
-        rule: "at-least",
-      })),
-    ),
+    ...neighbourLimits(ipFamily(network.gateway)),
   ];
 }
+
+export const neighbourLimits = (family: Family): readonly DesiredSysctl[] =>
+  NEIGHBOUR_THRESHOLDS.map((value, index) => ({
+    key: `net/ipv${family}/neigh/default/gc_thresh${index + 1}`,
+    value,
+    rule: "at-least",
+  }));
 
 /** The bridge answers for guests on other ports (RFC 3069), and at once: the kernel's own way is to wait up to 0.8 s. */
 function isolationSysctls(bridge: string): readonly DesiredSysctl[] {
@@ -174,14 +189,12 @@ const noProxyDelay = (bridge: string): DesiredSysctl => ({
   rule: "exactly",
 });
 
-/** One IPv6 range would make iptables refuse the whole chain. */
-const ofIpv4 = (ranges: readonly Prefix[]): readonly Prefix[] =>
-  ranges.filter(({ family }) => family === 4);
-
 /** The kernel runs table mangle before table filter, and an ACCEPT in one table does not skip another. */
-function chainsOf(network: NodeNetwork): readonly DesiredChain[] {
+export function chainsOf(network: NodeNetwork): readonly DesiredChain[] {
+  const { family } = network.subnet;
   return [
     {
+      family,
       table: "mangle",
       from: "FORWARD",
       jump: "first",
@@ -190,20 +203,22 @@ function chainsOf(network: NodeNetwork): readonly DesiredChain[] {
       replaces: () => false,
     },
     {
+      family,
       table: "filter",
       from: "FORWARD",
       jump: "last",
       chain: FORWARD_CHAIN,
       rules: forwardRules(network),
-      replaces: (rule) => isGoRule(network, "FORWARD", rule),
+      replaces: (rule) => family === 4 && isGoRule(network, "FORWARD", rule),
     },
     {
+      family,
       table: "nat",
       from: "POSTROUTING",
       jump: "first",
       chain: POSTROUTING_CHAIN,
       rules: postroutingRules(network),
-      replaces: (rule) => isGoRule(network, "POSTROUTING", rule),
+      replaces: (rule) => family === 4 && isGoRule(network, "POSTROUTING", rule),
     },
   ];
 }
@@ -212,9 +227,10 @@ function dropRules(network: NodeNetwork): readonly string[] {
   const { bridge, primaryNic } = network;
   const drops = [...network.dropCidrs, ...internalRanges(network)];
   // What comes for an address that nobody holds would go back to where it came from, and come again.
-  const returning = primaryNic === undefined ? [] : sharedSubnets(network);
+  const returning =
+    primaryNic === undefined ? [] : [...sharedSubnets(network), ...(network.routedHere ?? [])];
   return [
-    ...ofIpv4(drops).map((cidr) => `${destination(cidr)}-i ${bridge} -j DROP`),
+    ...ofFamily(network, drops).map((cidr) => `${destination(cidr)}-i ${bridge} -j DROP`),
     ...returning.map((cidr) => `${destination(cidr)}-i ${primaryNic} -o ${primaryNic} -j DROP`),
   ];
 }
@@ -247,7 +263,7 @@ function forwardRules(network: NodeNetwork): readonly string[] {
     ...named([...new Set([...primary, ...between])]).flatMap((nic) =>
       lentSubnets(network).map((cidr) => `${destination(cidr)}-i ${nic} -o ${nic} -j ACCEPT`),
     ),
-    ...ofIpv4(clusterCidrs).flatMap((cidr) => [
+    ...ofFamily(network, clusterCidrs).flatMap((cidr) => [
       `${cidr.length === 0 ? "" : `-s ${formatPrefix(cidr)} `}-o ${bridge} -j ACCEPT`,
       `${destination(cidr)}-i ${bridge} -j ACCEPT`,
     ]),
@@ -264,31 +280,3 @@ export const internalRanges = (network: NodeNetwork): readonly Prefix[] =>
         .flatMap(({ subnet, ips }) => (ips === undefined ? [subnet] : coverOf(ips)))
         .concat(network.sourceCidrs ?? [])
     : [];
-
-function postroutingRules(network: NodeNetwork): readonly string[] {
-  if (!network.masquerade) return [];
-  const rules = blocksOf(network).flatMap(({ subnet }) => masqueradeRules(network, subnet));
-  const canReceiveVms = (network.clusterCidrs ?? []).length + sharedSubnets(network).length > 0;
-  return canReceiveVms ? [...OPEN_CONNECTIONS, ...rules] : rules;
-}
-
-/**
- * To conntrack, a migrated VM's next segment starts a connection, although an outside host opened it. A segment from an ephemeral
- * port to a service's port is still masqueraded: the VM opened that connection, and must get its reset.
- */
-const OPEN_CONNECTIONS = ["--sport 0:32767", "--dport 32768:65535"].map(
-  (ports) => `-p tcp -m tcp ${ports} ! --tcp-flags FIN,SYN,RST,ACK SYN -j RETURN`,
-);
-
-function masqueradeRules(network: NodeNetwork, subnet: Prefix): readonly string[] {
-  const source = `-s ${formatPrefix(subnet)} `;
-  return [
-    ...ofIpv4(network.noMasqueradeCidrs).map((cidr) => `${source}${destination(cidr)}-j RETURN`),
-    ...network.secondaryNics.map((nic) => `${source}-o ${nic} -j RETURN`),
-    `${source}! -o ${network.bridge} -j MASQUERADE`,
-  ];
-}
-
-/** iptables-save leaves out a destination that is everything. */
-const destination = (cidr: Prefix): string =>
-  cidr.length === 0 ? "" : `-d ${formatPrefix(cidr)} `;

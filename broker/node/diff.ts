@@ -1,8 +1,15 @@
 // The steps from what is to what should be; none when the node is ready.
 
 import { type Mac, ipFamily } from "#core/address/address.ts";
-import { BRIDGE_ALIAS, type DesiredNode, advertisementsKey } from "./desired.ts";
-import { chainText, dropState, isIntact, readChain, removalText } from "./firewall-text.ts";
+import { BRIDGE_ALIAS, type DesiredChain, type DesiredNode, advertisementsKey } from "./desired.ts";
+import {
+  chainText,
+  dropState,
+  isIntact,
+  readChain,
+  removalText,
+  rulesOfFamily,
+} from "./firewall-text.ts";
 import type { DesiredSysctl, NodeLink, NodeRules } from "./machine.ts";
 import {
   type ObservedRule,
@@ -36,7 +43,7 @@ export function diffNode(desired: DesiredNode, observed: ObservedNode): readonly
   return [
     ...bridgeSteps(desired, observed),
     ...nicSteps(desired, observed.links),
-    ...ruleSteps(desired, observed.rules),
+    ...ruleSteps(desired.chains, observed.rules),
     ...policySteps(desired, observed.policyRules ?? []),
     ...desired.sysctls.flatMap((sysctl) => sysctlSteps(sysctl, observed)),
     ...Object.entries(observed.released ?? {}).flatMap(([key, value]): readonly NodeStep[] => {
@@ -53,7 +60,11 @@ function policySteps(
   { bridge, subnets }: DesiredNode,
   observed: readonly ObservedRule[],
 ): readonly NodeStep[] {
-  const wanted = subnets.length === 0 ? [] : desiredRules(bridge.name, subnets, observed);
+  const wanted = [...Map.groupBy(subnets, ({ family }) => family)].flatMap(([family, own]) => {
+    const rules = observed.filter((rule) => (rule.family ?? 4) === family);
+    const desired = desiredRules(bridge.name, own, rules);
+    return family === 4 ? desired : desired.map((rule) => ({ ...rule, family }));
+  });
   const standing = observed.filter(isOwnRule);
   const without = (rules: readonly PolicyRule[], others: readonly PolicyRule[]) => {
     const known = new Set(others.map(describeRule));
@@ -86,7 +97,7 @@ function bridgeSteps(
   }
   const { link } = observed.bridge;
   const families = new Set(gateways.map(({ ip }) => ipFamily(ip)));
-  const standing = link.addresses.filter(({ ip }) => families.has(ipFamily(ip)));
+  const standing = link.addresses.filter(({ ip, ours }) => ours || families.has(ipFamily(ip)));
   const isSame = (one: GatewayAddress) => (other: GatewayAddress) =>
     one.ip === other.ip && one.length === other.length;
   const missing = gateways.filter((gateway) => !standing.some(isSame(gateway)));
@@ -171,6 +182,7 @@ function sysctlSteps(
   const before = observed.sysctl(key);
   if (rule === "at-least" && (before === undefined || Number(before) >= value)) return [];
   if (rule === "exactly" && before === String(value)) return [];
+  if (rule === "if-on" && before !== "1") return [];
   if (rule === "if-strict" && !isStrict(before, observed)) return [];
   return [
     { step: "set-sysctl", key, value: String(value), ...(before === undefined ? {} : { before }) },
@@ -183,9 +195,14 @@ function isStrict(own: string | undefined, { sysctl }: ObservedNode): boolean {
   return values.includes("1") && !values.includes("2");
 }
 
-function ruleSteps({ chains }: DesiredNode, rules: NodeRules | undefined): readonly NodeStep[] {
+export function ruleSteps(
+  chains: readonly DesiredChain[],
+  rules: NodeRules | undefined,
+): readonly NodeStep[] {
   if (rules === undefined) return [];
   return chains.flatMap((desired): readonly NodeStep[] => {
+    const backend = rulesOfFamily(rules, desired)?.backend;
+    if (backend === undefined) return [];
     const standing = readChain(rules, desired);
     const unused = desired.rules.length === 0;
     const intact = isIntact(desired, standing);
@@ -193,15 +210,16 @@ function ruleSteps({ chains }: DesiredNode, rules: NodeRules | undefined): reado
     if (unused ? text === "" : intact && standing.positioned) return [];
     const inUse =
       standing.jumps === 1 && standing.rules.length > 0 && standing.replaced.length === 0;
-    const { table, chain } = desired;
+    const { family, table, chain } = desired;
     return [
       {
         step: "write-rules",
         change: unused ? "remove" : inUse ? "update" : "write",
+        family,
         table,
         chain,
         text,
-        backend: rules.backend,
+        backend,
         replaced: standing.replaced,
         drops: dropState(desired, standing),
       },

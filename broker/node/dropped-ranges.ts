@@ -30,9 +30,10 @@ export const closedForwarding = (bridge: string): BrokerError =>
 
 /** Names the ranges that nothing of ours drops; `undefined` when there is none. */
 export function undroppedRanges(network: NodeNetwork): BrokerError | undefined {
-  const { bridge, subnet, manageIptables } = network;
+  const { bridge, subnet, manageIptables, ipv6Prefix } = network;
   const ranges = [...network.dropCidrs, ...internalRanges(network)].filter(
-    ({ family }) => subnet.family === 6 || (family === 4 && !manageIptables),
+    ({ family }) =>
+      subnet.family === 6 || ((family === 4 || ipv6Prefix !== undefined) && !manageIptables),
   );
   if (ranges.length === 0) return undefined;
   return new BrokerError(

@@ -2,7 +2,7 @@
 
 import type { DesiredChain } from "./desired.ts";
 import { type JumpPosition, jumpPosition } from "./jump-position.ts";
-import type { NodeRules } from "./machine.ts";
+import type { NodePorts, NodeRules } from "./machine.ts";
 
 export interface ObservedChain {
   readonly exists: boolean;
@@ -16,11 +16,22 @@ export interface ObservedChain {
   readonly replaced: readonly string[];
 }
 
-export function readChain(
-  observed: NodeRules,
-  { table, from, chain, jump: wanted, replaces }: DesiredChain,
-): ObservedChain {
-  const lines = observed.tables[table];
+/** Runs ip6tables only if a chain needs it. If that fails, no IPv6 chain is changed: `applyNode` has reported why. */
+export async function observeRules(
+  chains: readonly DesiredChain[],
+  ports: Pick<NodePorts, "firewall" | "ipv6">,
+): Promise<NodeRules> {
+  const rules = await ports.firewall.observe();
+  if (chains.every(({ family }) => family === 4)) return rules;
+  return { ...rules, ipv6: await ports.ipv6.firewall.observe().catch(() => undefined) };
+}
+
+export const rulesOfFamily = (rules: NodeRules, { family }: DesiredChain): NodeRules | undefined =>
+  family === 6 ? rules.ipv6 : rules;
+
+export function readChain(observed: NodeRules, desired: DesiredChain): ObservedChain {
+  const { table, from, chain, jump: wanted, replaces } = desired;
+  const lines = rulesOfFamily(observed, desired)?.tables[table] ?? [];
   const rulesOf = (name: string) =>
     lines
       .filter((line) => line.startsWith(`-A ${name} `))

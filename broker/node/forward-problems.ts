@@ -5,7 +5,7 @@ import { containsIp } from "#core/address/prefix.ts";
 import { BrokerError } from "#core/errors.ts";
 import { type DesiredChain, type DesiredNode, type NodeNetwork, isWildcard } from "./desired.ts";
 import { readChain } from "./firewall-text.ts";
-import type { NodeRules, NodeSysctls } from "./machine.ts";
+import { type NodeRules, type NodeSysctls, iptablesOf } from "./machine.ts";
 
 export interface NodeProblem {
   readonly item: string;
@@ -31,18 +31,19 @@ export function positionProblems(
   return chains.flatMap((desired) => {
     if (desired.jump === "first") return [];
     const { blockedBy, unreachable } = readChain(rules, desired).position;
+    const program = iptablesOf(desired.family);
     const problem = (message: string, hint: string) => [
-      { item: "iptables FORWARD", error: new BrokerError("invalid-config", message, { hint }) },
+      { item: `${program} FORWARD`, error: new BrokerError("invalid-config", message, { hint }) },
     ];
     if (blockedBy !== undefined)
       return problem(
         `the rule "${blockedBy}" in FORWARD stops VMs' packets: it matches every packet and precedes ${desired.chain}`,
-        "if the rule is meant as a default, delete it and append it with iptables -A",
+        `if the rule is meant as a default, delete it and append it with ${program} -A`,
       );
     if (unreachable === undefined) return [];
     return problem(
       `the rule "${unreachable}" in FORWARD has no effect on VMs: it follows a rule that refuses every packet`,
-      "delete the rule and insert it with iptables -I",
+      `delete the rule and insert it with ${program} -I`,
     );
   });
 }

@@ -1,6 +1,6 @@
 // What node set-up needs of the machine: narrow ports, so that deciding and doing stay apart.
 
-import type { Ip, Mac } from "#core/address/address.ts";
+import type { Family, Ip, Mac } from "#core/address/address.ts";
 import type { DeleteFlows } from "#core/flow.ts";
 import type { ObservedRule, PolicyRule } from "./policy-rules.ts";
 import type { PortFlags, TableName } from "./port-kernel.ts";
@@ -57,8 +57,8 @@ export interface NodeSysctls {
 export interface DesiredSysctl {
   readonly key: string;
   readonly value: number;
-  /** `at-least`: raised, never lowered. `if-strict`: set only where the reverse path filter is strict. */
-  readonly rule: "exactly" | "at-least" | "if-strict";
+  /** `at-least`: raised, never lowered. `if-strict`: set only where the reverse path filter is strict. `if-on`: only where it is 1. */
+  readonly rule: "exactly" | "at-least" | "if-strict" | "if-on";
 }
 
 export const NODE_TABLES = ["mangle", "filter", "nat"] as const;
@@ -67,7 +67,10 @@ export interface NodeRules {
   readonly backend: string;
   /** Lines of iptables-save by table. */
   readonly tables: Readonly<Record<NodeTable, readonly string[]>>;
+  /** The same for ip6tables, where it was read. */
+  readonly ipv6?: NodeRules | undefined;
 }
+export const iptablesOf = (family: Family): string => (family === 6 ? "ip6tables" : "iptables");
 export interface ChainName {
   readonly table: NodeTable;
   readonly chain: string;
@@ -90,7 +93,7 @@ export interface Sender {
   readonly link: number;
 }
 export interface NodeRouting {
-  /** All IPv4 rules, by priority. */
+  /** All rules of the family, by priority. */
   rules(): Promise<readonly ObservedRule[]>;
   changeRule(op: "add" | "delete", rule: PolicyRule): Promise<void>;
   /** Indexes of the interfaces by which the sender's packets leave for the internet. The default sender is the node. */
@@ -118,6 +121,8 @@ export interface NodeMemory {
   readonly takenOver?: TakenOver;
   /** Tables of iptables that nobody had used before us. */
   readonly newTables?: readonly NodeTable[];
+  /** The same for ip6tables. It is present, if only empty, once IPv6 was set up. */
+  readonly ipv6Tables?: readonly NodeTable[];
 }
 export interface NodeMemoryFile {
   /** Empty values when nothing is remembered. */
@@ -125,11 +130,18 @@ export interface NodeMemoryFile {
   save(memory: NodeMemory): void;
 }
 
+export const portsOf = (
+  ports: Pick<NodePorts, "firewall" | "routing" | "ipv6">,
+  family: Family = 4,
+): NodePorts["ipv6"] => (family === 6 ? ports.ipv6 : ports);
+
 export interface NodePorts {
   readonly links: NodeLinks;
   readonly sysctls: NodeSysctls;
   readonly firewall: NodeFirewall;
   readonly routing: NodeRouting;
+  /** Only a node with an IPv6 prefix uses these. */
+  readonly ipv6: { readonly firewall: NodeFirewall; readonly routing: NodeRouting };
   readonly deleteFlows: DeleteFlows;
   readonly tables: NodeTables;
   readonly memory: NodeMemoryFile;

@@ -1,5 +1,6 @@
 // Routing rules that keep the node's subnets reachable where another program's rules would divert them.
 
+import type { Family } from "#core/address/address.ts";
 import { type Prefix, containsPrefix, formatPrefix } from "#core/address/prefix.ts";
 
 export const MAIN_TABLE = 254;
@@ -7,6 +8,8 @@ export const LOCAL_TABLE = 255;
 
 /** `to destination` or `iif inputLink`, then `lookup table`. */
 export interface PolicyRule {
+  /** Absent: 4. */
+  readonly family?: Family | undefined;
   readonly priority: number;
   /** 0 for a rule that looks nothing up, such as `prohibit`. */
   readonly table: number;
@@ -72,8 +75,9 @@ export const isOwnRule = ({ ours, table }: ObservedRule): boolean =>
   ours && (table === MAIN_TABLE || table === LOCAL_TABLE);
 
 /** As `ip rule` prints it. */
-export function describeRule({ priority, table, destination, inputLink }: PolicyRule): string {
+export function describeRule(rule: PolicyRule): string {
+  const { priority, table, destination, inputLink, family } = rule;
   const to = destination === undefined ? "" : ` to ${formatPrefix(destination)}`;
   const from = inputLink === undefined ? "" : ` iif ${inputLink}`;
-  return `${priority}:${to}${from} lookup ${table === LOCAL_TABLE ? "local" : "main"}`;
+  return `${priority}:${to}${from} lookup ${table === LOCAL_TABLE ? "local" : "main"}${family === 6 ? " (IPv6)" : ""}`;
 }

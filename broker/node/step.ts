@@ -1,7 +1,7 @@
 // One thing to do to the node, as data and in words.
 
-import type { Ip, Mac } from "#core/address/address.ts";
-import type { NodePorts, NodeTable } from "./machine.ts";
+import type { Family, Ip, Mac } from "#core/address/address.ts";
+import { type NodePorts, type NodeTable, iptablesOf, portsOf } from "./machine.ts";
 import { type PolicyRule, describeRule } from "./policy-rules.ts";
 
 export type NodeStep =
@@ -36,6 +36,7 @@ export type NodeStep =
       readonly step: "write-rules";
       /** `update`: the chain is in use, and its rules or its jump's position follow a change of the host. */
       readonly change: "write" | "update" | "remove";
+      readonly family: Family;
       readonly table: NodeTable;
       readonly chain: string;
       readonly text: string;
@@ -79,7 +80,7 @@ export function itemOf(step: NodeStep): string {
     case "delete-rule":
       return `routing rule ${describeRule(step.rule)}`;
     case "write-rules":
-      return `iptables ${step.table} ${step.chain}`;
+      return `${iptablesOf(step.family)} ${step.table} ${step.chain}`;
     default:
       return step satisfies never;
   }
@@ -112,7 +113,7 @@ export function describeStep(step: NodeStep): string {
     case "write-rules": {
       const { change, chain, table, backend, replaced } = step;
       const before = replaced.length === 0 ? "" : ` in the place of ${replaced.join(", ")}`;
-      return `${change} the chain ${chain} of iptables' ${table} table (${backend})${before}`;
+      return `${change} the chain ${chain} of ${iptablesOf(step.family)}' ${table} table (${backend})${before}`;
     }
     default:
       return step satisfies never;
@@ -137,11 +138,11 @@ export async function makeStep(
     case "set-sysctl":
       return ports.sysctls.write(step.key, step.value);
     case "add-rule":
-      return ports.routing.changeRule("add", step.rule);
+      return portsOf(ports, step.rule.family).routing.changeRule("add", step.rule);
     case "delete-rule":
-      return ports.routing.changeRule("delete", step.rule);
+      return portsOf(ports, step.rule.family).routing.changeRule("delete", step.rule);
     case "write-rules":
-      return ports.firewall.restore(step.text);
+      return portsOf(ports, step.family).firewall.restore(step.text);
     default:
       return step satisfies never;
   }

@@ -6,12 +6,13 @@ import {
   BRIDGE_ALIAS,
   FORWARDING_KEY,
   type NodeNetwork,
-  desiredNode,
+  advertisementsKey,
   forwardingKey,
 } from "./desired.ts";
-import { readChain, removalText } from "./firewall-text.ts";
+import { observeRules, readChain, removalText } from "./firewall-text.ts";
 import type { NodeProblem } from "./forward-problems.ts";
-import type { NodeLink, NodePorts } from "./machine.ts";
+import { desiredDualStack, ipv6ForwardingKey, ipv6OffKey } from "./ipv6.ts";
+import { type NodeLink, type NodePorts, iptablesOf, portsOf } from "./machine.ts";
 import { describeRule, isOwnRule } from "./policy-rules.ts";
 import { GUARD_TABLES, REQUEST_TABLE, guardSets } from "./guard-sets.ts";
 import type { SetName } from "./port-kernel.ts";
@@ -95,24 +96,32 @@ async function ruleRemovals(
   ports: NodePorts,
   extent: Extent,
 ): Promise<readonly Removal[]> {
-  const { chains } = desiredNode({ ...network, manageIptables: true });
+  const { newTables = [], ipv6Tables } = ports.memory.load();
+  const wasSetUp = ipv6Tables !== undefined;
+  const { chains } = desiredDualStack({ ...network, manageIptables: true }, { wasSetUp });
   if (chains.length === 0) return [];
-  const rules = await ports.firewall.observe();
-  const unused = ports.memory.load().newTables ?? [];
+  const rules = await observeRules(chains, ports);
   return chains.flatMap((desired) => {
+    const { firewall } = portsOf(ports, desired.family);
+    const unused = desired.family === 4 ? newTables : (ipv6Tables ?? []);
     const seen = readChain(rules, desired);
     const standing = extent === "rules" ? { ...seen, replaced: [] } : seen;
     const text = removalText(desired, standing);
     if (text === "") return [];
     const make = async (): Promise<void> => {
-      await ports.firewall.restore(text);
-      if (unused.includes(desired.table)) await ports.firewall.dropEmpty(desired.table);
+      await firewall.restore(text);
+      if (unused.includes(desired.table)) await firewall.dropEmpty(desired.table);
     };
     const removed = [
       ...(standing.exists ? [`the chain ${desired.chain}`] : []),
       ...standing.replaced.map((rule) => `the Go version's rule ${desired.from} ${rule}`),
     ];
-    return [{ item: `remove ${removed.join(", ")} of iptables' ${desired.table} table`, make }];
+    return [
+      {
+        item: `remove ${removed.join(", ")} of ${iptablesOf(desired.family)}' ${desired.table} table`,
+        make,
+      },
+    ];
   });
 }
 
@@ -163,10 +172,11 @@ async function tableRemovals({ tables }: NodePorts): Promise<readonly Removal[]>
   return removals;
 }
 
-async function policyRemovals({ routing }: NodePorts): Promise<readonly Removal[]> {
-  return (await routing.rules()).filter(isOwnRule).map((rule) => ({
+async function policyRemovals(ports: NodePorts): Promise<readonly Removal[]> {
+  const ipv6 = ports.memory.load().ipv6Tables === undefined ? [] : await ports.ipv6.routing.rules();
+  return [...(await ports.routing.rules()), ...ipv6].filter(isOwnRule).map((rule) => ({
     item: `remove the routing rule ${describeRule(rule)}`,
-    make: () => routing.changeRule("delete", rule),
+    make: () => portsOf(ports, rule.family).routing.changeRule("delete", rule),
   }));
 }
 
@@ -229,7 +239,7 @@ function sysctlRemovals(
 ): readonly Removal[] {
   const before = ports.memory.load().sysctls;
   const closed = { key: forwardingKey(network.bridge), value: 0 };
-  const { sysctls, bridgeSysctls } = desiredNode(network);
+  const { sysctls, bridgeSysctls } = desiredDualStack(network);
   // Earlier releases turned rp_filter off on more interfaces.
   const unchecked = Object.keys(before)
     .filter(
@@ -238,14 +248,23 @@ function sysctlRemovals(
     )
     .map((key) => ({ key, value: 0 }));
   const users = forwardingUsers(network, links).slice(0, SHOWN_USERS).join(", ");
-  return [...sysctls, ...bridgeSysctls, ...unchecked, closed].flatMap(({ key, value }) => {
+  // A host that forwards keeps its own IPv6 routes only with accept_ra 2.
+  const keepsForwarding = users !== "" || !(ipv6ForwardingKey() in before);
+  const raised = Object.keys(keepsForwarding ? {} : before)
+    .filter((key) => key.endsWith("/accept_ra") && key !== advertisementsKey(network.bridge))
+    .map((key) => ({ key, value: 2 }));
+  const ipv6 = [ipv6ForwardingKey(), ipv6OffKey(network.bridge)].map((key) => ({ key, value: 1 }));
+  const all = [...sysctls, ...bridgeSysctls, ...unchecked, closed, ...ipv6, ...raised];
+  const once = new Map(all.map((one) => [`${one.key} ${one.value}`, one]));
+  return [...once.values()].flatMap(({ key, value }) => {
     const old = before[key];
     if (old === undefined || ports.sysctls.read(key) !== String(value)) return [];
-    if (key === FORWARDING_KEY && users !== "") {
-      const item = `keep net.ipv4.ip_forward at 1, which ${users} may need; otherwise run sysctl -w net.ipv4.ip_forward=${old}`;
+    const name = key.replaceAll("/", ".");
+    if ([FORWARDING_KEY, ipv6ForwardingKey()].includes(key) && users !== "") {
+      const item = `keep ${name} at 1, which ${users} may need; otherwise run sysctl -w ${name}=${old}`;
       return [{ item, make: () => undefined }];
     }
-    const item = `set ${key.replaceAll("/", ".")} back to ${old}`;
+    const item = `set ${name} back to ${old}`;
     const make = (): void => {
       if (ports.sysctls.read(key) !== undefined) ports.sysctls.write(key, old);
     };

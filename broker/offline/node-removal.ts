@@ -19,6 +19,7 @@ import type { SourceRoute, SourceRoutePort } from "#core/bridge/source-routes.ts
 import { BrokerError } from "#core/errors.ts";
 import type { RouteTable } from "#core/ports.ts";
 import type { PoolFile } from "#state/pool-file.ts";
+import { withWantedPrefix } from "#config/in-force.ts";
 import type { Config } from "#config/load.ts";
 import { nodeNetworkOf } from "#broker/setup/node-network.ts";
 import { withNicNames } from "#broker/setup/recorded-uplinks.ts";
@@ -29,11 +30,11 @@ export function planNodeRemoval(
   pool: PoolFile,
   extent?: Extent,
 ): Promise<readonly string[]> {
-  return withNode(config, pool, async ({ network, ports, routes, uplinks, peers, sources }) => [
+  return withNode(config, pool, async ({ network, ports, routes, uplinks, sources, ...node }) => [
     ...(await sourceRemovals(sources, extent)).map(
       ({ destination, gateway }) => `delete the route ${formatPrefix(destination)} via ${gateway}`,
     ),
-    ...(await peerRemovals(peers)).map((route) => `delete the route ${routeText(route)}`),
+    ...(await peerRemovals(node)).map((route) => `delete the route ${routeText(route)}`),
     ...uplinkRemovals(await uplinks.observe()).map(describeUplinkChange),
     ...(await planNodeTeardown(network, ports, routes, extent)),
   ]);
@@ -42,12 +43,13 @@ export function planNodeRemoval(
 /** Removes them. Throws a BrokerError that names what could not be removed; running it again goes on from there. */
 export async function removeNode(config: Config, pool: PoolFile, extent?: Extent): Promise<void> {
   const told = await withNode(config, pool, async (node) => {
-    const { network, ports, routes, uplinks, peers, sources } = node;
+    const { network, ports, routes, uplinks, peers, ipv6Peers, sources } = node;
     const refusals = [
-      ...(await peers.apply({ set: [], remove: await peerRemovals(peers) })),
+      ...(await peers.apply({ set: [], remove: await peerRemovals(node) })),
       ...(await peers.proxy([], [])),
       await sources.apply({ add: [], remove: await sourceRemovals(sources, extent) }),
       ...(await peers.announce([])),
+      ...(await ipv6Peers.announce([])),
     ];
     const removals = uplinkRemovals(await uplinks.observe());
     const answers = await uplinks.apply(removals);
@@ -63,8 +65,13 @@ export async function removeNode(config: Config, pool: PoolFile, extent?: Extent
   });
 }
 
-const peerRemovals = async (peers: PeerRoutePort): Promise<readonly PeerRoute[]> =>
-  (await peers.observe()).ours;
+const peerRemovals = async ({
+  peers,
+  ipv6Peers,
+}: Pick<Node, "peers" | "ipv6Peers">): Promise<readonly PeerRoute[]> => [
+  ...(await peers.observe()).ours,
+  ...(await ipv6Peers.observe()).ours,
+];
 
 const sourceRemovals = async (
   port: SourceRoutePort,
@@ -74,6 +81,7 @@ const sourceRemovals = async (
 interface Node {
   readonly sources: SourceRoutePort;
   readonly peers: PeerRoutePort;
+  readonly ipv6Peers: PeerRoutePort;
   readonly network: NodeNetwork;
   readonly ports: NodePorts;
   readonly routes: RouteTable;
@@ -90,11 +98,12 @@ async function withNode<Outcome>(
   const mtu = await smallestMtu([file.primaryNIC, ...file.secondaryNICs]);
   // Awaited here: the sockets are closed on the way out.
   return await work({
-    network: nodeNetworkOf(file, config, mtu),
+    network: nodeNetworkOf(withWantedPrefix(file, config), config, mtu),
     ports: openNodePorts(netlink, config.nodeMemoryPath),
     routes: openRouteTable({ netlink, bridge: config.bridge }),
     uplinks: openUplinkRoutes(netlink),
     sources: openSourceRoutes(netlink, config.bridge),
     peers: openPeerRoutePort(netlink, config.bridge),
+    ipv6Peers: openPeerRoutePort(netlink, config.bridge, 6),
   });
 }

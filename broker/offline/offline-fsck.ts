@@ -11,6 +11,9 @@ import { openInspection } from "#broker/linux/evidence/inspection.ts";
 import { openNamespaces } from "#broker/linux/evidence/process-namespaces.ts";
 import { takeInstanceLock } from "#state/instance-lock.ts";
 import { openNetlink } from "#broker/linux/netlink/netlink.ts";
+import { withSettings } from "#config/in-force.ts";
+import { twinsOf } from "#state/pool-ipv6.ts";
+import { withTwinRoutes } from "#broker/linux/twin-routes.ts";
 import { openRouteTable } from "#broker/linux/route-table.ts";
 import { systemClock } from "#service/system-clock.ts";
 import type { FsckAnswer } from "#api/contract.ts";
@@ -41,7 +44,9 @@ export async function fsckOffline(
   ledger.fill(loaded.records.toSorted((one, other) => ageOf(one) - ageOf(other)));
   await using netlink = openNetlink();
   const { bridge } = config;
-  const routes = openRouteTable({ netlink, bridge });
+  const routes = withTwinRoutes(openRouteTable({ netlink, bridge }), () =>
+    twinsOf(withSettings(served, config)),
+  );
   let unread: string | undefined;
   const namespaces = openNamespaces({ netlink, bridge, unread: (message) => (unread = message) });
   const bootId = readBootId();

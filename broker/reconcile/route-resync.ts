@@ -27,7 +27,8 @@ export function diffRoutes(ledger: Ledger, have: readonly HostRoute[]): RouteCha
     if (lease.state !== "leased" || !lease.routed) continue;
     const route = standing.get(lease.ip);
     standing.delete(lease.ip);
-    if (route !== undefined && route.mac === neighbourOf(lease)) continue;
+    if (route !== undefined && route.isPartial !== true && route.mac === neighbourOf(lease))
+      continue;
     changes.push(routeOf(lease));
   }
   for (const ip of standing.keys()) changes.push({ op: "delete", ip });

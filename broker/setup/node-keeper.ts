@@ -1,13 +1,15 @@
 // Task: keeps the node as it should be: looks when the kernel says that something changed, and every ten seconds.
 // What guests' traffic depends on is compared every second.
 
+import type { Family } from "#core/address/address.ts";
 import type { BrokerError } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import { type NodeReport, applyNode } from "#broker/node/apply.ts";
 import { createContests } from "#broker/node/contests.ts";
-import { type NodeNetwork, desiredNode } from "#broker/node/desired.ts";
+import type { NodeNetwork } from "#broker/node/desired.ts";
+import { desiredDualStack } from "#broker/node/ipv6.ts";
 import { type RuleOwner, trackLostRules } from "#broker/node/lost-rules.ts";
-import type { NodeLink, NodePorts } from "#broker/node/machine.ts";
+import { type ChainName, type NodeLink, type NodePorts, portsOf } from "#broker/node/machine.ts";
 import { sourceCheckKey } from "#broker/node/source-checks.ts";
 import { isRepair, itemOf } from "#broker/node/step.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
@@ -52,6 +54,7 @@ export function createNodeKeeper(options: NodeKeeperOptions): NodeKeeper {
   const contests = createContests(options.now);
   let hasDrifted = (): boolean => false;
   let backend: string | undefined;
+  let ipv6Backend: string | undefined;
   let lastWanted = "";
   let lastProblems = "";
   let lastOthers = "";
@@ -76,14 +79,17 @@ export function createNodeKeeper(options: NodeKeeperOptions): NodeKeeper {
     const isNew = text !== lastWanted;
     lastWanted = text;
     const read = options.now();
-    const sample = sampler(wanted, ports, backend);
+    const sample = sampler(wanted, ports, { 4: backend, 6: ipv6Backend });
     const before = sample();
     hasDrifted = () => false;
     const report = await applyNode(wanted, ports);
     const repaired = new Set(report.made.filter(isRepair).map(itemOf));
     // A repair may be undone before a sample can be taken, so another check follows it.
-    const isSettled = repaired.size === 0 && backend === report.rules?.backend;
-    backend = report.rules?.backend;
+    const isSettled =
+      repaired.size === 0 &&
+      backend === report.rules?.backend &&
+      ipv6Backend === report.rules?.ipv6?.backend;
+    [backend, ipv6Backend] = [report.rules?.backend, report.rules?.ipv6?.backend];
     hasDrifted = () => {
       if (!isSettled) return true;
       const { settings, rules } = sample();
@@ -142,9 +148,14 @@ interface Sample {
 function sampler(
   network: NodeNetwork,
   ports: NodePorts,
-  backend: string | undefined,
+  backends: Readonly<Record<Family, string | undefined>>,
 ): () => Sample {
-  const { sysctls, chains } = desiredNode(network);
+  const { sysctls, chains } = desiredDualStack(network);
+  const sizes = ([family, own]: [Family, readonly ChainName[]]): string | undefined => {
+    const backend = backends[family];
+    return backend && portsOf(ports, family).firewall.sizes?.(backend, own);
+  };
+  const byFamily = [...Map.groupBy(chains, ({ family }) => family)];
   const keys = [
     sourceCheckKey("all"),
     ...sysctls.map(({ key }) => key).filter((key) => VITAL.test(key)),
@@ -153,7 +164,7 @@ function sampler(
     try {
       return {
         settings: keys.map((key) => ports.sysctls.read(key)).join(),
-        rules: backend && ports.firewall.sizes?.(backend, chains),
+        rules: byFamily.map(sizes).join(" "),
       };
     } catch {
       return { settings: "", rules: undefined };

@@ -4,6 +4,7 @@ import { type Prefix, parsePrefix } from "#core/address/prefix.ts";
 import { isCloud } from "#core/platforms.ts";
 import type { NodeNetwork } from "#broker/node/desired.ts";
 import type { PoolFile } from "#state/pool-file.ts";
+import { ipv6PrefixOf } from "#state/pool-ipv6.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
 import type { Config } from "#config/load.ts";
 import { blocksOf, managesIptables } from "./node-pool.ts";
@@ -35,6 +36,8 @@ export function nodeNetworkOf(
     dropInternalAccess: file.dropInternalAccess,
     guestIsolation: config.guestIsolation ?? false,
     manageIptables: managesIptables(file, config),
+    ipv6Prefix: ipv6PrefixOf(file),
+    masqueradesIpv6: config.ipv6Masquerade,
   };
 }
 

@@ -13,6 +13,7 @@ import { systemClock } from "#service/system-clock.ts";
 import { type Notifier, openNotifier } from "#service/systemd.ts";
 import { takeInstanceLock } from "#state/instance-lock.ts";
 import type { PoolFile } from "#state/pool-file.ts";
+import { twinsOf } from "#state/pool-ipv6.ts";
 import { readBounded } from "#state/read-bounded.ts";
 import { replaceFile } from "#state/replace-file.ts";
 import { asError } from "#core/errors.ts";
@@ -23,6 +24,7 @@ import { openLedger } from "#broker/stores/ledger-folder.ts";
 import { type Netlink, openNetlink } from "#broker/linux/netlink/netlink.ts";
 import { takeNamespaceLock } from "#broker/linux/namespace-lock.ts";
 import { openRouteTable } from "#broker/linux/route-table.ts";
+import { withTwinFlows, withTwinRoutes } from "#broker/linux/twin-routes.ts";
 import { livingGoDaemon, refuseBesideGoDaemon, takePidFile } from "#broker/linux/go-daemon.ts";
 import { GO_LEASE_FILE, openGoLeases } from "#broker/stores/go-leases.ts";
 import { openMirror } from "#broker/stores/mirror-file.ts";
@@ -116,8 +118,8 @@ export async function open(
   const addresses: ServedAddresses = new ServedAddresses(recorded, () => services.ledger.leases());
   await storeGuards(config, health);
   notifier.status("reading the ledger");
-  const adapters = await openAdapters(config, clock, health, signal, opened);
   const served = createServed({ config, recorded, addresses, log: telemetry.log, health });
+  const adapters = await openAdapters(config, served, clock, health, signal, opened);
   const bootId = readBootId();
   const parts = {
     ...adapters,
@@ -191,13 +193,14 @@ function vmAdapters(config: Config, served: Served): Pick<ServicesOptions, VmAda
     nft: openTables(),
     metadataServer: metadata.map((text) => ip(text)),
     blocks: () => blocksOf(served.recorded),
-    deleteFlows,
+    deleteFlows: withTwinFlows(deleteFlows, () => twinsOf(served.recorded)),
     readText: readBounded,
   };
 }
 
 async function openAdapters(
   config: Config,
+  served: Served,
   clock: SteadyClock,
   health: Health,
   signal: AbortSignal,
@@ -216,7 +219,9 @@ async function openAdapters(
     }),
   );
   const netlink = opened.use(openNetlink());
-  const routes = openRouteTable({ netlink, bridge });
+  const routes = withTwinRoutes(openRouteTable({ netlink, bridge }), () =>
+    twinsOf(served.recorded),
+  );
   const ahead = () => clock.ahead();
   const mirror = openMirror({
     path: leaseFile,

@@ -33,6 +33,11 @@ export async function wireRepair(host: Host): Promise<Repair> {
     keepBack: () => keepStrangersBack(foreign),
     resynced: (outcome) => tellResync(outcome, log),
   });
+  let prefix = served.recorded.ipv6Prefix;
+  served.onChange(() => {
+    if (prefix !== served.recorded.ipv6Prefix) routeKeeper.touch();
+    prefix = served.recorded.ipv6Prefix;
+  });
   const { follow } = opened.use(watchFolders());
   const reconciler = createReconciler({ leasing, evidence, follow, trouble });
   const inUse = createUseKeeper({ leasing, evidence, pool, health, log, trouble, routeKeeper });

@@ -1,6 +1,6 @@
 // A holder's IPv6 address, its twin, is the node's IPv6 prefix plus its IPv4 address: with fd00:77::/64, 10.77.0.5 has fd00:77::a4d:5.
 
-import { type Ip, ip, ipFromNumber, ipToNumber } from "./address.ts";
+import { type Ip, ip, ipFamily, ipFromNumber, ipToNumber } from "./address.ts";
 import type { SubnetFault } from "./node-subnet.ts";
 import {
   type Prefix,
@@ -61,6 +61,16 @@ export function ipv4OfTwin(prefix: Prefix, twin: Ip, ranges: readonly Prefix[]):
   const range = ranges.find((one) => containsIp(twinPrefix(prefix, one), twin));
   return range && ipFromNumber(4, range.base | low);
 }
+
+/** A node's prefix with the IPv4 blocks that it serves. */
+export interface Twins {
+  readonly prefix: Prefix;
+  readonly ranges: readonly Prefix[];
+}
+
+/** The address under which the ledger knows `address`: the IPv4 address for a twin, else itself. */
+export const leaseAddress = ({ prefix, ranges }: Twins, address: Ip): Ip =>
+  (ipFamily(address) === 6 && ipv4OfTwin(prefix, address, ranges)) || address;
 
 /** Why two addresses of these IPv4 ranges would have one twin; undefined if none would. The ranges may overlap. */
 export function twinCollision(prefix: Prefix, ranges: readonly Prefix[]): SubnetFault | undefined {

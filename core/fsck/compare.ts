@@ -83,6 +83,7 @@ function inUse({ now, pool, leases, inside }: Survey): Difference[] {
 /** Exactly the leased, routed addresses have a route; beside it stands the neighbour that the ledger knows. */
 function kernel({ pool, leases, routes, neighbours }: Survey): Difference[] {
   const standing = new Set(routes.map(({ ip }) => ip));
+  const partial = new Set(routes.filter(({ isPartial }) => isPartial).map(({ ip }) => ip));
   const macs = new Map(neighbours.map(({ ip, mac }) => [ip, mac]));
   const differences: Difference[] = [];
   for (const lease of leases) {
@@ -92,6 +93,8 @@ function kernel({ pool, leases, routes, neighbours }: Survey): Difference[] {
     const found = macs.get(ip);
     if (!standing.delete(ip))
       differences.push(ofLease("route-missing", lease, `no route to ${ip}`));
+    else if (partial.has(ip))
+      differences.push(ofLease("route-missing", lease, `no route to ${ip} or to its IPv6 address`));
     if (macs.delete(ip) ? found !== wanted : wanted !== undefined)
       differences.push(
         ofLease(

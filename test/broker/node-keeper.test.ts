@@ -61,6 +61,10 @@ function fakeMachine(): { ports: NodePorts; settings: Map<string, string> } {
       dropEmpty: unexpected,
     },
     routing: { rules: () => Promise.resolve([]), changeRule: unexpected, exits: unexpected },
+    ipv6: {
+      firewall: { observe: unexpected, restore: unexpected, dropEmpty: unexpected },
+      routing: { rules: unexpected, changeRule: unexpected, exits: unexpected },
+    },
     deleteFlows: unexpected,
     tables: { list: () => Promise.resolve(undefined), write: unexpected, remove: unexpected },
     memory: { load: () => memory, save: (next) => void (memory = next) },

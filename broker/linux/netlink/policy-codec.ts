@@ -1,8 +1,8 @@
-// IPv4 routing rules, and IPv4 routes to prefixes in any table, as rtnetlink messages (fib_rules.h, rtnetlink.h).
+// Routing rules, and routes to prefixes in any table, as rtnetlink messages (fib_rules.h, rtnetlink.h).
 
-import { type Ip, ipv4FromUint } from "#core/address/address.ts";
+import { type Family, type Ip, ipFromNumber } from "#core/address/address.ts";
 import { type Prefix, prefixAddress, prefixOf } from "#core/address/prefix.ts";
-import { AF_INET } from "#broker/linux/libc.ts";
+import { AF_INET, AF_INET6 } from "#broker/linux/libc.ts";
 import type { ObservedRule, PolicyRule } from "#broker/node/policy-rules.ts";
 import {
   type Message,
@@ -21,6 +21,7 @@ import {
   ROUTE_PROTOCOL,
   familyOnly,
   ipBytes,
+  isLinkScoped,
   readIp,
   routeType,
   rta,
@@ -68,12 +69,16 @@ const optional = <Value>(
 ): Buffer[] => (value === undefined ? [] : [attribute(type, bytes(value))]);
 const prefixBytes = (prefix: Prefix): Buffer => ipBytes(prefixAddress(prefix));
 
+const addressFamilyOf = (family: Family): number => (family === 4 ? AF_INET : AF_INET6);
+/** Body of a request for all rules or routes of the family. */
+export const everyEntry = (family: Family): Buffer => familyOnly(addressFamilyOf(family));
+
 export function ruleRequest(
   op: "add" | "delete",
   rule: PolicyRule & WithSource,
   name: string,
 ): NetlinkRequest {
-  const header = familyOnly(AF_INET);
+  const header = everyEntry(rule.family ?? 4);
   header.set([rule.destination?.length ?? 0, rule.source?.length ?? 0], 1);
   header[7] = LOOK_UP_TABLE;
   return {
@@ -92,9 +97,16 @@ export function ruleRequest(
   };
 }
 
-export function readRule({ type, body }: Message): (ObservedRule & WithSource) | undefined {
-  // A kernel without IPv4 rules answers with those of other families.
-  if (type !== messageType.newRule || body.length < FIXED_BYTES || body[0] !== AF_INET)
+export function readRule(
+  { type, body }: Message,
+  family: Family = 4,
+): (ObservedRule & WithSource) | undefined {
+  // A kernel without rules of the family answers with those of other families.
+  if (
+    type !== messageType.newRule ||
+    body.length < FIXED_BYTES ||
+    body[0] !== addressFamilyOf(family)
+  )
     return undefined;
   const attributes = readAttributes(body, FIXED_BYTES);
   const number = (name: number): number | undefined => attributes.get(name)?.readUInt32LE(0);
@@ -105,6 +117,7 @@ export function readRule({ type, body }: Message): (ObservedRule & WithSource) |
   const inputLink = attributes.get(fra.inputLink);
   const inverted = (body.readUInt32LE(8) & INVERTED) !== 0;
   return {
+    ...(family === 6 && { family }),
     priority: number(fra.priority) ?? 0,
     table: body[7] === LOOK_UP_TABLE ? (number(fra.table) ?? body.readUInt8(4)) : 0,
     destination: prefix(fra.destination, 1),
@@ -127,7 +140,7 @@ export function routeRequest(
 ): NetlinkRequest {
   const { destination, table, protocol = ROUTE_PROTOCOL, type = routeType.unicast } = route;
   const header = [
-    AF_INET,
+    addressFamilyOf(destination.family),
     destination.length,
     0,
     0,
@@ -153,17 +166,25 @@ export function routeRequest(
 }
 
 /** Leaves out the leases' routes, of which there may be tens of thousands. */
-export function readPrefixRoute({
-  type,
-  body,
-}: Message): (PrefixRoute & { readonly link: number }) | undefined {
-  if (type !== messageType.newRoute || body.length < FIXED_BYTES || body[0] !== AF_INET)
+export function readPrefixRoute(
+  { type, body }: Message,
+  family: Family = 4,
+): (PrefixRoute & { readonly link: number }) | undefined {
+  if (
+    type !== messageType.newRoute ||
+    body.length < FIXED_BYTES ||
+    body[0] !== addressFamilyOf(family)
+  )
     return undefined;
   if (body[4] === MAIN_TABLE && body[5] === ROUTE_PROTOCOL && body[6] === scope.link)
     return undefined;
   const attributes = readAttributes(body, FIXED_BYTES);
+  // IPv6 routes have no scope. The kernel adds link-local and multicast routes for each tap.
+  const isLease =
+    body[5] === ROUTE_PROTOCOL && body[4] === MAIN_TABLE && !attributes.has(rta.gateway);
+  if (family === 6 && (isLease || isLinkScoped(attributes.get(rta.destination)))) return undefined;
   // The default route carries no destination.
-  const address = readIp(attributes.get(rta.destination)) ?? ipv4FromUint(0);
+  const address = readIp(attributes.get(rta.destination)) ?? ipFromNumber(family, 0n);
   return {
     destination: prefixOf(address, body.readUInt8(1)),
     table: attributes.get(rta.table)?.readUInt32LE(0) ?? body.readUInt8(4),

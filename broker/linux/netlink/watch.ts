@@ -37,8 +37,8 @@ export const GATHER_MS = 100;
 /** Notifications read in one turn; the rest waits in the kernel. */
 const READ_LIMIT = 4_096;
 const RECEIVE_BUFFER_BYTES = 4 * 1024 * 1024;
-/** RTNLGRP_LINK, NEIGH, IPV4_IFADDR, IPV4_ROUTE, IPV4_RULE, IPV6_IFADDR, IPV6_ROUTE (rtnetlink.h). */
-const GROUPS = [1, 3, 5, 7, 8, 9, 11];
+/** RTNLGRP_LINK, NEIGH, IPV4_IFADDR, IPV4_ROUTE, IPV4_RULE, IPV6_IFADDR, IPV6_ROUTE, IPV6_RULE (rtnetlink.h). */
+const GROUPS = [1, 3, 5, 7, 8, 9, 11, 19];
 
 /** Watches the namespace in which it is called, until disposed. */
 export function openWatch({ ownPort, onChange, trouble, ...options }: WatchOptions): Disposable {

@@ -1,0 +1,46 @@
+// The rules that masquerade what leaves the node, for either family.
+
+import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
+import { type BridgeBlocks, blocksOf, sharedSubnets } from "./bridge-blocks.ts";
+
+interface Translation extends BridgeBlocks {
+  readonly bridge: string;
+  readonly secondaryNics: readonly string[];
+  readonly clusterCidrs?: readonly Prefix[];
+  readonly masquerade: boolean;
+  readonly noMasqueradeCidrs: readonly Prefix[];
+}
+
+/** One range of the other family would make iptables refuse the whole chain. */
+export const ofFamily = ({ subnet }: BridgeBlocks, ranges: readonly Prefix[]): readonly Prefix[] =>
+  ranges.filter(({ family }) => family === subnet.family);
+
+export function postroutingRules(network: Translation): readonly string[] {
+  if (!network.masquerade) return [];
+  const rules = blocksOf(network).flatMap(({ subnet }) => masqueradeRules(network, subnet));
+  const canReceiveVms = (network.clusterCidrs ?? []).length + sharedSubnets(network).length > 0;
+  return canReceiveVms ? [...OPEN_CONNECTIONS, ...rules] : rules;
+}
+
+/**
+ * To conntrack, a migrated VM's next segment starts a connection, although an outside host opened it. A segment from an ephemeral
+ * port to a service's port is still masqueraded: the VM opened that connection, and must get its reset.
+ */
+const OPEN_CONNECTIONS = ["--sport 0:32767", "--dport 32768:65535"].map(
+  (ports) => `-p tcp -m tcp ${ports} ! --tcp-flags FIN,SYN,RST,ACK SYN -j RETURN`,
+);
+
+function masqueradeRules(network: Translation, subnet: Prefix): readonly string[] {
+  const source = `-s ${formatPrefix(subnet)} `;
+  return [
+    ...ofFamily(network, network.noMasqueradeCidrs).map(
+      (cidr) => `${source}${destination(cidr)}-j RETURN`,
+    ),
+    ...network.secondaryNics.map((nic) => `${source}-o ${nic} -j RETURN`),
+    `${source}! -o ${network.bridge} -j MASQUERADE`,
+  ];
+}
+
+/** iptables-save leaves out a destination that is everything. */
+export const destination = (cidr: Prefix): string =>
+  cidr.length === 0 ? "" : `-d ${formatPrefix(cidr)} `;
