@@ -2,6 +2,7 @@
 // ledger, Cocoon's list, bridge, guards, writer, and last the leasing of VMs and containers.
 
 import type { Pool } from "#core/address/range.ts";
+import type { Twins } from "#core/address/twin.ts";
 import { effectsOf } from "#core/decide/effects.ts";
 import { inWords } from "#core/errors.ts";
 import type { DeleteFlows } from "#core/flow.ts";
@@ -37,6 +38,7 @@ export interface ServicesOptions
   readonly spool: SpoolFolder;
   readonly cocoonClient: CocoonClient;
   readonly deleteFlows: DeleteFlows;
+  readonly twins?: () => Twins | undefined;
   readonly clock: Clock;
   readonly pool: Pool;
   readonly admission: Pick<Admission, "onAddress">;
@@ -190,7 +192,7 @@ export interface Allocators {
 
 /** These give out addresses. They come last, because a cluster supplies their gate only after the ledger's recovery. */
 export function createAllocators(
-  { pool, telemetry, health, routes, bootId, readText }: ServicesOptions,
+  { pool, telemetry, health, routes, bootId, readText, twins }: ServicesOptions,
   { leasing, bridge, guards, cocoon }: Services,
   gate: Gate,
   findHolders?: () => void,
@@ -206,6 +208,7 @@ export function createAllocators(
   });
   const node = {
     pool: () => pool,
+    twins: () => twins?.(),
     serving: () => health.notServing === undefined,
     unfit: () => health.unfit,
     closed: () => gate.verdict().why,

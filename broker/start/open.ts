@@ -13,7 +13,7 @@ import { systemClock } from "#service/system-clock.ts";
 import { type Notifier, openNotifier } from "#service/systemd.ts";
 import { takeInstanceLock } from "#state/instance-lock.ts";
 import type { PoolFile } from "#state/pool-file.ts";
-import { twinsOf } from "#state/pool-ipv6.ts";
+import { ipv6PrefixOf, twinsOf } from "#state/pool-ipv6.ts";
 import { readBounded } from "#state/read-bounded.ts";
 import { replaceFile } from "#state/replace-file.ts";
 import { asError } from "#core/errors.ts";
@@ -171,6 +171,8 @@ type VmAdapters =
   | "nft"
   | "metadataServer"
   | "blocks"
+  | "ipv6Prefix"
+  | "twins"
   | "deleteFlows"
   | "readText";
 
@@ -193,6 +195,8 @@ function vmAdapters(config: Config, served: Served): Pick<ServicesOptions, VmAda
     nft: openTables(),
     metadataServer: metadata.map((text) => ip(text)),
     blocks: () => blocksOf(served.recorded),
+    ipv6Prefix: () => ipv6PrefixOf(served.recorded),
+    twins: () => twinsOf(served.recorded),
     deleteFlows: withTwinFlows(deleteFlows, () => twinsOf(served.recorded)),
     readText: readBounded,
   };
