@@ -126,6 +126,13 @@ async function forget(
   { sequence, force }: ForgetWish,
 ): Promise<ForgetAnswer> {
   const lease = leasing.ledger.lease(ip);
+  // A holder that is still there answers before the address is allocated.
+  const heard = leasing.ledger.holders.of(ip).filter((one) => one.forget !== undefined);
+  if (heard.length > 0 && lease?.state !== "leased" && sequence === undefined) {
+    for (const one of heard) one.forget?.();
+    const owner = `a machine on port ${heard.flatMap(({ ports }) => ports).join(", ")}`;
+    return { ip, released: true, owner, quarantined: false };
+  }
   if (lease === undefined) {
     throw new BrokerError("unknown-lease", `${ip} has no lease: nothing was released`, {
       hint: `cocoon-net why ${ip} shows its state`,

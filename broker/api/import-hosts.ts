@@ -40,8 +40,10 @@ export function createHostImport(
     const applies = (results: readonly HostResult[]): boolean =>
       data.dryRun !== true &&
       (data.skipRefused === true || results.every(({ result }) => result !== "refused"));
-    const results = await leasing.submit("RESERVE", (ledger) =>
-      decideImportHosts(ledger, pool, hosts, applies),
+    const results = await leasing.submit(
+      "RESERVE",
+      (ledger) => decideImportHosts(ledger, pool, hosts, applies),
+      hosts.flatMap((host) => (host instanceof BrokerError ? [] : (host.ip ?? []))),
     );
     await effects.reply(["RESERVE"], () =>
       send({ imported: applies(results), hosts: [...results] }),

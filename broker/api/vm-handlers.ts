@@ -2,7 +2,7 @@
 
 import * as z from "zod/mini";
 import { type VmAnswer, type VmHandlers, vmRequest } from "#api/vms.ts";
-import type { Mac } from "#core/address/address.ts";
+import type { Ip, Mac } from "#core/address/address.ts";
 import { type NodeSite, sourceFault } from "#core/address/node-site.ts";
 import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
 import {
@@ -23,9 +23,11 @@ import { readList, readMac, readName, readSource } from "./vm-input.ts";
 export interface VmHandlerOptions {
   readonly leasing: {
     readonly ledger: Ledger;
+    /** Looks for the holders of each address that is reserved, and of those in `about`. */
     submit<Outcome>(
       verb: Verb,
       decide: (ledger: Ledger, moment: DecisionTime) => Decision<Outcome>,
+      about?: readonly Ip[],
     ): Promise<Outcome>;
   };
   readonly effects: { reply(cause: readonly Verb[], send: () => Promise<void>): Promise<void> };

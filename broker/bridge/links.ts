@@ -11,6 +11,8 @@ export interface PortPeer {
   readonly namespace: number;
   readonly ifname: string;
   readonly mac: Mac | undefined;
+  /** It is the port of another bridge. */
+  readonly isBridged?: boolean;
 }
 
 export interface BridgePort extends PortLink {
@@ -18,9 +20,13 @@ export interface BridgePort extends PortLink {
   readonly peer: PortPeer | undefined;
 }
 
+/** Whether the CNI bridge plugin made the port. */
+export const isCniPort = ({ kind, name }: PortLink): boolean =>
+  kind !== "tun" && /^veth[0-9a-f]{8}$/.test(name);
+
 /** The MAC that the runtime gave to the VM or container, if the CNI bridge plugin made the port. Other veths may lead anywhere. */
 export const assignedMac = (link: BridgePort | undefined): Mac | undefined =>
-  link?.peer !== undefined && /^veth[0-9a-f]{8}$/.test(link.name) ? link.peer.mac : undefined;
+  link?.peer !== undefined && isCniPort(link) ? link.peer.mac : undefined;
 
 export interface BridgeLinksOptions {
   readonly bridge: string;
@@ -110,7 +116,12 @@ export class BridgeLinks {
       (before?.peer === undefined || before.epoch !== epoch || before.name !== name)
     )
       this.newVeths.add(index);
-    const end = peer && { namespace: peerNamespace ?? -1, ifname: peer.name, mac: peer.mac };
+    const end = peer && {
+      namespace: peerNamespace ?? -1,
+      ifname: peer.name,
+      mac: peer.mac,
+      isBridged: peer.bridge !== undefined,
+    };
     const isSame = end !== undefined && JSON.stringify(before?.peer) === JSON.stringify(end);
     this.#links.set(index, { ...link, peer: isSame ? before?.peer : end });
     table.observe({ index, name, onBridge, carrier, epoch, peer: peer?.mac });

@@ -1,33 +1,41 @@
-// Task: asks by ARP which addresses a port holds, where neither a lease nor a namespace explains that port.
+// Task: finds by ARP the addresses that the kernel does not show. It listens on the open ports, and asks them before each allocation.
+// Ports that no lease or namespace explains are also asked from time to time.
 
-import type { Ip, Mac } from "#core/address/address.ts";
+import { type Ip, type Mac, parseIp, parseMac } from "#core/address/address.ts";
+import type { Pool } from "#core/address/range.ts";
 import { nextAddresses } from "#core/decide/choose-address.ts";
-import type { BridgeHolder } from "#core/ledger/holders.ts";
-import { isProbePort } from "#core/ledger/probe.ts";
 import { isOfSubnets } from "#core/ledger/static-hosts.ts";
-import { placeOfFamily, poolSize } from "#core/space/pool.ts";
+import { isFloating } from "#core/ledger/static-lease.ts";
+import { sharedRun } from "#core/shared-run.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
-import type { Bridge } from "#broker/bridge/bridge.ts";
+import { isCniPort } from "#broker/bridge/links.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
-import type { PortKernel } from "#broker/node/port-kernel.ts";
+import type { HolderSearch } from "#broker/leasing/holder-check.ts";
+import type { ArpAnswer } from "#broker/node/port-kernel.ts";
+import type { ArpListener, ArpWire } from "#broker/node/arp-wire.ts";
+import { HeardHolders } from "./heard-holders.ts";
+import { OpenPorts, type OpenPortsOptions } from "./open-ports.ts";
 
+/** A request waits this long after each of its two questions. */
+const PATIENCE: Millis = 100;
 /** Most VMs and pods have a lease by then. The wait doubles after each question. */
 const FIRST_WAIT = 2 * SECOND;
 const LONGEST_WAIT = MINUTE;
-/** How many of the addresses that are allocated next are asked for. */
+/** How many of the addresses that are allocated next, or were allocated last, a port is asked for. */
 const WINDOW = 256;
 /** The later questions to a checked port are few, because a VM that has not booted leaves them in its tap's queue. */
 const CHECKED_WINDOW = 16;
-/** ARP answers of checked ports keep back one address in this many at most, and so do those of other ports. */
-const POOL_SHARE = 4n;
-/** How many ports are asked together before the broker serves. */
-const PORTS_AT_START = 32;
+const NEVER = new AbortController().signal;
 
-export interface ArpHoldersOptions {
-  readonly bridge: Bridge;
-  readonly kernel: Pick<PortKernel, "scan">;
-  readonly isChecked: (port: number) => boolean;
-  readonly isExplained: (port: number) => boolean;
+type Stored = { readonly port: number; readonly mac: string; readonly ip: string };
+
+export interface ArpHoldersOptions extends OpenPortsOptions {
+  readonly wire: ArpWire;
+  /** Keeps what was heard for the next broker of this boot. */
+  readonly file: {
+    read(): Promise<readonly Stored[]>;
+    write(all: readonly Stored[]): Promise<void>;
+  };
   readonly gatewayOf: (ip: Ip) => Ip;
   /** The port answered for more addresses than count. */
   readonly limited: (port: string) => void;
@@ -37,131 +45,212 @@ export interface ArpHoldersOptions {
 interface AskedPort {
   due: Millis;
   wait: Millis;
+  isNew: boolean;
   /** Addresses without its lease from which the port has sent. */
   readonly sources: Set<Ip>;
-  readonly held: Map<Ip, BridgeHolder>;
 }
 
-export interface ArpHolders extends Keeper {
+export interface ArpHolders extends Keeper, HolderSearch {
   /** Takes a link that may have changed. */
   setLink(index: number): void;
-  /** Asks the unexplained ports now, because a restart forgets their answers. */
-  askFirst(signal: AbortSignal): Promise<void>;
+  /** Restores what the last broker has heard. Call it once the links are read. */
+  recall(): Promise<void>;
   /** The port has sent from the address without a lease. */
   sentFrom(port: number, ip: Ip): void;
+  /** The MAC's lease has expired. A paused VM does not know that. */
+  expired(mac: Mac, ip: Ip): void;
+  /** The names of the open ports whose further addresses can be allocated. */
+  limitedPorts(): readonly string[];
 }
 
 export function createArpHolders(options: ArpHoldersOptions): ArpHolders {
-  const { bridge, kernel, isChecked, isExplained, gatewayOf, trouble } = options;
-  const { links, table, leases } = bridge;
-  const { ledger, pool, limit, now } = bridge.options;
+  const { bridge, wire, file, gatewayOf, trouble } = options;
+  const { links, leases } = bridge;
+  const { ledger, pool, now } = bridge.options;
+  const open = new OpenPorts(options);
   const ports = new Map<number, AskedPort>();
+  let listener: ArpListener | undefined;
+  let isSaved = true;
+  const heard = new HeardHolders({
+    ...options,
+    isChecked: (port) => open.isChecked(port),
+    changed: () => void (isSaved = false),
+  });
 
-  function follow(port: number): AskedPort | undefined {
-    const link = links.get(port);
-    const before = ports.get(port);
-    if (link?.carrier !== true || !links.isOnBridge(link) || isProbePort(link.name)) {
-      if (before !== undefined) forget(before);
-      ports.delete(port);
-      return undefined;
-    }
-    if (before !== undefined) return before;
+  /** Has the port asked soon. */
+  function follow(port: number): AskedPort {
     if (ports.size === 0) keeper.touch();
-    const [due, wait] = [now() + FIRST_WAIT, FIRST_WAIT];
-    return ports.set(port, { due, wait, sources: new Set(), held: new Map() }).get(port);
+    const due = now() + FIRST_WAIT;
+    const state = ports.get(port) ?? { due, wait: FIRST_WAIT, isNew: false, sources: new Set() };
+    state.due = Math.min(state.due, due);
+    ports.set(port, state);
+    return state;
   }
 
-  function forget({ held }: AskedPort): void {
-    for (const [ip, holder] of held) ledger.holders.remove(ip, holder);
-    held.clear();
+  function isLeasedTo(mac: Mac, ip: Ip): boolean {
+    const lease = ledger.lease(ip);
+    if (lease !== undefined && isFloating(lease)) return true;
+    return leases.holds(mac, ip) || bridge.groups.siblingIps(mac).includes(ip);
   }
 
-  const hasLease = (port: number): boolean =>
-    table
-      .macsOn(port)
-      .values()
-      .some((mac) => leases.of(mac).length > 0);
-
-  /** One lease does not explain a second bridge or a NIC, which may lead to many machines. */
-  function isKnown(port: number): boolean {
-    const link = links.get(port);
-    const isOneMachine = link?.kind === "tun" || (link?.peer?.namespace ?? -1) >= 0;
-    return (isOneMachine && hasLease(port)) || isExplained(port);
+  function saw(answer: ArpAnswer): void {
+    const { port, mac, ip } = answer;
+    const name = open.live(port)?.name;
+    if (name === undefined || !isOfSubnets(pool, ip) || ip === gatewayOf(ip)) return;
+    const isInNamespace = ledger.holders.of(ip).some((it) => !it.forget && it.ports.includes(name));
+    if (!isInNamespace && !isLeasedTo(mac, ip) && heard.add(answer)) follow(port).wait = FIRST_WAIT;
   }
 
-  function questionsFor(port: number, { wait, sources, held }: AskedPort): readonly Ip[] {
-    const window = isChecked(port) && wait > FIRST_WAIT ? CHECKED_WINDOW : WINDOW;
-    const next = isKnown(port) ? [] : nextAddresses(ledger, pool, window);
-    return [...new Set([...held.keys(), ...sources, ...next])];
+  function catchUp(): void {
+    listener?.read((answer) => void (open.has(answer.port) && saw(answer)));
   }
 
-  /** How many addresses the port's answers may keep back. */
-  function allowance(checked: boolean): number {
-    const share = poolSize(pool.sets[placeOfFamily(pool, 4)] ?? []) / POOL_SHARE;
-    const holders = [...ports.values()].flatMap(({ held }) => [...held.values()]);
-    const used = holders.filter((holder) => holder.isChecked === checked).length;
-    return Math.max(0, Math.min(limit || WINDOW, Number(share) - used));
-  }
-
-  async function ask(port: number, state: AskedPort, signal: AbortSignal): Promise<void> {
-    const wanted = questionsFor(port, state);
+  /** Asks on one link, which may be the bridge itself. */
+  async function scan(index: number, ips: ReadonlySet<Ip>, signal: AbortSignal, patience?: Millis) {
+    const answers: ArpAnswer[] = [];
     const mac = links.bridge?.mac;
+    const questions = [...ips].map((ip) => ({ wanted: ip, sender: gatewayOf(ip) }));
+    const answered = (answer: ArpAnswer): void => void (ips.has(answer.ip) && answers.push(answer));
+    if (mac !== undefined) await wire.scan({ index, mac }, questions, answered, signal, patience);
+    return answers;
+  }
+
+  /** A VM that resumes on an open port may use an address that has since been leased to another. */
+  function unexplained(port: number, { isNew }: AskedPort): readonly Ip[] {
+    const window = open.isChecked(port) && !isNew ? CHECKED_WINDOW : WINDOW;
+    const leased = isNew && open.has(port) ? [...ledger.leases()] : [];
+    const latest = leased
+      .filter(({ ip, state }) => state === "leased" && isOfSubnets(pool, ip))
+      .toSorted((one, other) => other.sequence - one.sequence)
+      .slice(0, WINDOW);
+    return [...nextAddresses(ledger, pool, window), ...latest.map(({ ip }) => ip)];
+  }
+
+  async function askPort(port: number, state: AskedPort, signal: AbortSignal): Promise<void> {
+    const held = heard.on(port);
+    const wanted = new Set([
+      ...held.flatMap(({ ip, mac }) => [ip, ...leases.of(mac).map((lease) => lease.ip)]),
+      ...state.sources,
+      ...(open.isKnown(port) ? [] : unexplained(port, state)),
+    ]);
     state.sources.clear();
-    if ((wanted.length === 0 && isKnown(port)) || mac === undefined) return void ports.delete(port);
+    if (wanted.size === 0 && open.isKnown(port)) return void ports.delete(port);
     // The pool is full. The port is asked once an address is released.
-    if (wanted.length === 0) return;
-    const answers = new Map<Ip, Mac>();
-    const questions = wanted.map((ip) => ({ wanted: ip, sender: gatewayOf(ip) }));
-    await kernel.scan(
-      { index: port, mac },
-      questions,
-      (answer) => void (answer.port === port && answers.set(answer.ip, answer.mac)),
-      signal,
-    );
-    const name = links.get(port)?.name;
-    if (ports.get(port) !== state || name === undefined) return;
-    forget(state);
-    const checked = isChecked(port);
-    const room = allowance(checked);
-    for (const ip of wanted) {
-      const holder = answers.get(ip);
-      if (holder === undefined || leases.holds(holder, ip)) continue;
-      if (ledger.holders.of(ip).some((known) => known.ports.includes(name))) continue;
-      if (state.held.size === room) {
-        if (state.wait === FIRST_WAIT) options.limited(name);
-        break;
-      }
-      state.held.set(ip, { ports: [name], macs: [holder], isChecked: checked });
-    }
-    for (const [ip, holder] of state.held) ledger.holders.add(ip, holder);
+    if (wanted.size === 0) return;
+    state.isNew = false;
     state.wait = Math.min(2 * state.wait, LONGEST_WAIT);
     state.due = now() + state.wait;
+    const answers = (await scan(port, wanted, signal)).filter((one) => one.port === port);
+    for (const holder of held) {
+      const own = answers.filter(({ mac }) => mac === holder.mac);
+      holder.isSilent = !own.some(({ ip }) => ip === holder.ip);
+      // A machine that answers only for other addresses has given this one up.
+      const hasLeft = holder.isSilent && own.length > 0;
+      if (hasLeft || isLeasedTo(holder.mac, holder.ip)) heard.remove(holder);
+    }
+    answers.forEach(saw);
+  }
+
+  const newRound = () => ({
+    ips: new Set<Ip>(),
+    pools: new Map<string, { pool: Pool; callers: number; ahead: number }>(),
+  });
+  let nextRound = newRound();
+  const askBridge = sharedRun(async () => {
+    const { ips, pools } = nextRound;
+    nextRound = newRound();
+    // Callers that wait together have all chosen the same address, and each will take another.
+    for (const next of pools.values())
+      for (const ip of nextAddresses(ledger, next.pool, next.callers + next.ahead)) ips.add(ip);
+    (await scan(links.bridge?.index ?? 0, ips, NEVER, PATIENCE)).forEach(saw);
+  });
+
+  /** The socket costs every packet of the node a little, so it exists only with an open port. */
+  function listen(isWanted: boolean): void {
+    if (isWanted) return void (listener ??= wire.listen());
+    listener?.[Symbol.dispose]();
+    listener = undefined;
+  }
+
+  async function save(): Promise<void> {
+    if (isSaved) return;
+    isSaved = true;
+    const holders = heard.all().map(({ port, mac, ip }) => ({ port, mac, ip }));
+    await file.write(holders).catch(trouble);
+  }
+
+  function takeNews(): Promise<void> {
+    listen(open.any());
+    catchUp();
+    return save();
   }
 
   const keeper = createKeeper({
     name: "holders by ARP",
     trouble,
     async look(signal) {
+      await takeNews();
       // One port at a time, so that many idle ports cause no burst of frames.
-      for (const [port, state] of ports) if (state.due <= now()) await ask(port, state, signal);
-      return ports.size === 0 ? undefined : FIRST_WAIT / 2;
+      for (const [port, state] of ports)
+        if (state.due <= now()) await askPort(port, state, signal).then(takeNews);
+      return ports.size === 0 && listener === undefined ? undefined : FIRST_WAIT / 2;
     },
   });
   return {
     ...keeper,
-    setLink: (index) => void follow(index),
-    async askFirst(signal) {
-      // A checked port cannot send from a duplicate, so a VM that is still booting does not delay the start.
-      const canWait = (port: number): boolean => isChecked(port) && links.get(port)?.kind === "tun";
-      const unknown = [...ports].filter(([port]) => !isKnown(port) && !canWait(port));
-      const asked = unknown.slice(0, PORTS_AT_START);
-      await Promise.all(asked.map(([port, state]) => ask(port, state, signal).catch(trouble)));
+    pool,
+    catchUp,
+    async run(signal) {
+      await keeper.run(signal).finally(() => listen(false));
+      await save();
+    },
+    mustAsk: (asker) =>
+      asker === "operator"
+        ? Iterator.from(links.all()).some((link) => open.live(link.index) && !isCniPort(link))
+        : open.any(asker),
+    async ask(ips, next) {
+      const round = nextRound;
+      const { callers = 0, ahead = 0 } = round.pools.get(next.pool.name) ?? {};
+      for (const ip of ips) round.ips.add(ip);
+      round.pools.set(next.pool.name, {
+        pool: next.pool,
+        callers: callers + 1,
+        ahead: Math.max(ahead, next.ahead),
+      });
+      await askBridge();
+      return round.ips;
+    },
+    setLink(port) {
+      open.setLink(port);
+      if (open.live(port) !== undefined) {
+        if (!ports.has(port)) follow(port).isNew = true;
+        if (listener === undefined && open.has(port)) keeper.touch();
+        return;
+      }
+      ports.delete(port);
+      heard.limited.delete(port);
+      for (const holder of heard.on(port))
+        if (links.isOnBridge(links.get(port))) holder.isSilent = true;
+        else heard.remove(holder);
+    },
+    async recall() {
+      for (const { port, ...stored } of await file.read()) {
+        const [mac, ip] = [parseMac(stored.mac), parseIp(stored.ip)];
+        if (mac && ip && links.isOnBridge(links.get(port))) heard.add({ port, mac, ip }, true);
+      }
     },
     sentFrom(port, ip) {
-      const state = isOfSubnets(pool, ip) ? follow(port) : undefined;
-      if (state === undefined || state.held.has(ip) || state.sources.size >= CHECKED_WINDOW) return;
-      state.sources.add(ip);
-      state.due = Math.min(state.due, now() + FIRST_WAIT);
+      if (!isOfSubnets(pool, ip) || open.live(port) === undefined) return;
+      if (heard.at(port, ip)?.isSilent === false) return;
+      const { sources } = follow(port);
+      if (sources.size < CHECKED_WINDOW) sources.add(ip);
     },
+    expired(mac, ip) {
+      const port = bridge.table.presentOn(mac) ?? 0;
+      if (links.get(port)?.kind === "tun" && open.has(port) && heard.add({ port, mac, ip }, true))
+        follow(port);
+    },
+    limitedPorts: () =>
+      [...heard.limited].flatMap((port) => (open.has(port) && links.get(port)?.name) || []),
   };
 }

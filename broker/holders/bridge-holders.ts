@@ -1,8 +1,9 @@
 // Task: keeps every address that a port of the bridge holds from being allocated, and records the pods of another allocator.
 
 import type { Logger } from "pino";
-import type { Ip } from "#core/address/address.ts";
 import { decideForeignPods } from "#core/decide/adopt-found.ts";
+import { isOfGuest } from "#core/ledger/lease.ts";
+import type { Change } from "#core/ledger/record.ts";
 import { isFloating } from "#core/ledger/static-lease.ts";
 import { SECOND } from "#core/time.ts";
 import { problemOf } from "#core/problems/table.ts";
@@ -10,11 +11,12 @@ import type { Bridge } from "#broker/bridge/bridge.ts";
 import type { PortGuards } from "#broker/guards/port-guards.ts";
 import { createKeeper } from "#broker/keeper.ts";
 import { tellFound } from "#broker/leasing/addresses-in-use.ts";
+import type { HolderSearch } from "#broker/leasing/holder-check.ts";
 import type { Leasing } from "#broker/leasing/writer.ts";
-import type { PeerAddresses, PortKernel } from "#broker/node/port-kernel.ts";
+import type { PeerAddresses } from "#broker/node/port-kernel.ts";
 import { type Task, runTasks } from "#broker/task.ts";
 import type { Health, ProblemReport } from "#broker/telemetry/health.ts";
-import { createArpHolders } from "./arp-holders.ts";
+import { type ArpHoldersOptions, createArpHolders } from "./arp-holders.ts";
 import { NamespaceHolders } from "./namespace-holders.ts";
 
 /** Notifications within this many milliseconds are handled together. */
@@ -24,30 +26,30 @@ const POLL = 2 * SECOND;
 /** Duplicates that `status` lists. */
 const SHOWN = 8;
 
-export interface BridgeHoldersOptions {
+export interface BridgeHoldersOptions extends Pick<
+  ArpHoldersOptions,
+  "wire" | "file" | "gatewayOf" | "trouble"
+> {
   readonly leasing: Leasing;
   readonly ports: Pick<PortGuards, "bridge" | "vmPorts" | "watch">;
-  readonly kernel: Pick<PortKernel, "scan">;
   readonly addresses: PeerAddresses;
-  readonly gatewayOf: (ip: Ip) => Ip;
   readonly health: Pick<Health, "warn">;
   readonly log: Pick<Logger, "warn">;
-  readonly trouble: (error: Error) => void;
 }
 
-export interface BridgeHoldersTask extends Task {
-  /** Call it before an address is chosen. It does not wait. */
-  catchUp(): void;
+export interface BridgeHoldersTask extends Task, HolderSearch {
   /** Reads every link and namespace, and records the pods in them. */
   readAll(): Promise<void>;
-  /** Finds the holders that only ARP shows. Call it before the broker serves, once the guards know the ports. */
-  begin(signal: AbortSignal): Promise<void>;
+  /** Call it before the broker serves, once the guards know the ports. */
+  begin(): Promise<void>;
+  /** Takes the changes that would undo a commit, before the guards follow it. */
+  committed(inverses: readonly (readonly Change[])[]): void;
 }
 
 export function createBridgeHolders(options: BridgeHoldersOptions): BridgeHoldersTask {
   const { leasing, ports, addresses, health, log, trouble } = options;
   const { bridge } = ports;
-  const { pool, macCheck } = bridge.options;
+  const { ledger, pool, macCheck, now } = bridge.options;
   const isChecked = (port: number): boolean => macCheck && ports.vmPorts.has(port);
   const namespaces = new NamespaceHolders({ bridge, addresses, isChecked });
   const arp = createArpHolders({
@@ -62,8 +64,8 @@ export function createBridgeHolders(options: BridgeHoldersOptions): BridgeHolder
   async function recordPods(): Promise<void> {
     const pods = namespaces.foreignPods();
     if (pods.length === 0) return;
-    const { found } = await leasing.submit("REQUEST", (ledger, moment) =>
-      decideForeignPods(ledger, pool, pods, moment),
+    const { found } = await leasing.submit("REQUEST", (state, moment) =>
+      decideForeignPods(state, pool, pods, moment),
     );
     tellFound(found, options);
   }
@@ -89,20 +91,39 @@ export function createBridgeHolders(options: BridgeHoldersOptions): BridgeHolder
     if (port !== undefined && ip !== undefined) arp.sentFrom(port, ip);
   });
   health.warn("duplicate-address", () => duplicatesOn(bridge));
+  health.warn("many-addresses", () =>
+    arp
+      .limitedPorts()
+      .slice(0, SHOWN)
+      .map((port) => problemOf("many-addresses", { port })),
+  );
   if (!addresses.isNotified)
     log.warn("without CAP_NET_BROADCAST, other allocators' addresses are found up to 2 s late");
 
   return {
     name: "holders on the bridge",
-    catchUp: () => namespaces.catchUp(),
+    pool,
+    mustAsk: arp.mustAsk,
+    ask: arp.ask,
+    catchUp() {
+      namespaces.catchUp();
+      arp.catchUp();
+    },
     async readAll() {
       bridge.links.readAll();
       namespaces.readAll();
       await recordPods();
     },
-    async begin(signal) {
+    async begin() {
       namespaces.catchUp();
-      await arp.askFirst(signal);
+      await arp.recall().catch(trouble);
+    },
+    committed(inverses) {
+      for (const change of macCheck ? [] : inverses.flat()) {
+        const before = change.op === "put" && change.record.kind === "lease" && change.record.lease;
+        if (before === false || !isOfGuest(before) || before.until > now()) continue;
+        if (ledger.lease(before.ip)?.state === "cooling") arp.expired(before.mac, before.ip);
+      }
     },
     run: (signal) => runTasks([keeper, arp], signal),
   };
@@ -114,10 +135,15 @@ function duplicatesOn({ options: { ledger }, links, table }: Bridge): readonly P
   for (const ip of ledger.holders.addresses()) {
     const lease = ledger.lease(ip);
     if (lease !== undefined && isFloating(lease)) continue;
-    const users = ledger.holders.of(ip).flatMap((one) => (one.isChecked ? [] : [one.ports]));
+    const holders = ledger.holders.of(ip).filter((one) => !one.isChecked && one.isSilent !== true);
+    const users = holders.map((one) => one.ports);
     const lessee = lease?.state === "leased" ? lease.mac : undefined;
     const leasedOn = lessee && links.get(table.presentOn(lessee) ?? 0)?.name;
-    if (leasedOn !== undefined && !users.flat().includes(leasedOn)) users.unshift([leasedOn]);
+    // A namespace holds the leases of all its interfaces. A NIC may lead to the lessee and to another machine.
+    const isListed = holders.some(({ forget, ports, macs }) =>
+      forget ? macs.some((mac) => mac === lessee) : ports.some((port) => port === leasedOn),
+    );
+    if (leasedOn !== undefined && !isListed) users.unshift([leasedOn]);
     if (users.length < 2) continue;
     const ports = users.map(([port]) => port).join(" and ");
     reports.push(problemOf("duplicate-address", { ip, ports }));

@@ -53,7 +53,9 @@ export function createUseKeeper(options: UseOptions): Keeper {
 export function tellFound(found: readonly Ip[], { leasing, health, log }: Told): void {
   const { ledger } = leasing;
   const message = foundAddresses(ledger, () => true);
-  if (found.length === 0 || message === undefined) return;
+  // The pods that an earlier broker has found are still reported.
+  const isReported = found.length > 0 || foundAddresses(ledger, isFoundInNamespace) !== undefined;
+  if (!isReported || message === undefined) return;
   health.warn("found", () => {
     const pods = foundAddresses(ledger, isFoundInNamespace);
     const others = foundAddresses(ledger, (lease) => !isFoundInNamespace(lease));
@@ -61,7 +63,7 @@ export function tellFound(found: readonly Ip[], { leasing, health, log }: Told):
     const report = problemOf("found/pods", { why: pods });
     return others === undefined ? report : [report, problemOf("found", { why: others })];
   });
-  log.warn({ found: found.length }, message);
+  if (found.length > 0) log.warn({ found: found.length }, message);
 }
 
 /** Says which addresses are held for nobody known; undefined when none is. */

@@ -16,6 +16,7 @@ import { type ContainerOwner, type Lease } from "#core/ledger/lease.ts";
 import type { Pool } from "#core/address/range.ts";
 import { vmOfAttachment } from "#core/ledger/vm.ts";
 import type { Gate } from "./gate.ts";
+import { type HolderSearch, submitChecked } from "./holder-check.ts";
 import type { Vms } from "./vms.ts";
 import type { Leasing } from "./writer.ts";
 
@@ -24,15 +25,14 @@ export interface ContainersOptions {
   readonly vms?: Pick<Vms, "recordOf" | "reuseOne" | "canReuse">;
   readonly gate: Gate;
   readonly routeStands: (ip: Ip) => Promise<boolean>;
-  /** Reads which addresses the bridge's ports have taken since the last call. */
-  readonly findHolders?: (() => void) | undefined;
+  readonly holders?: HolderSearch | undefined;
 }
 
 export const detach = (leasing: Leasing, request: DetachRequest): Promise<Released> =>
   leasing.submit("DEL", (state, moment) => decideDetach(state, request, moment));
 
 export function createContainers(options: ContainersOptions) {
-  const { leasing, vms, gate, routeStands } = options;
+  const { leasing, vms, gate, holders, routeStands } = options;
   const { ledger } = leasing;
   const refuseWhenClosed = (isRepeat: boolean): void => {
     const verdict = gate.verdict();
@@ -54,8 +54,10 @@ export function createContainers(options: ContainersOptions) {
         });
       const identified = cocoon === undefined ? request : { ...request, cocoon };
       const add = (): Promise<AttachOutcome> =>
-        leasing.submit("ADD", (state, moment) => decideAttach(state, identified, moment));
-      options.findHolders?.();
+        submitChecked(leasing, { holders, pool: request.pool }, "ADD", (state, moment) =>
+          decideAttach(state, identified, moment),
+        );
+      holders?.catchUp();
       let outcome = await add();
       while (
         outcome.kind === "refused" &&

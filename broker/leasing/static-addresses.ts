@@ -15,7 +15,6 @@ import {
 } from "#core/decide/static-address.ts";
 import { decideGuestRelease } from "#core/decide/vm.ts";
 import { asError } from "#core/errors.ts";
-import type { BridgeHolder } from "#core/ledger/holders.ts";
 import { isStatic } from "#core/ledger/static-lease.ts";
 import { SECOND } from "#core/time.ts";
 import type { Bridge } from "#broker/bridge/bridge.ts";
@@ -25,6 +24,7 @@ import type { LeaseStatic } from "#broker/guards/logged-frames.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import type { ArpAnswer, PortKernel } from "#broker/node/port-kernel.ts";
 import type { Gate } from "./gate.ts";
+import { type HolderSearch, submitChecked } from "./holder-check.ts";
 import type { Leasing } from "./writer.ts";
 
 const PERIOD = 10 * SECOND;
@@ -42,8 +42,7 @@ export interface StaticAddressesOptions {
   readonly gatewayOf: (ip: Ip) => Ip;
   /** The lease time of a VM that has resumed. */
   readonly seconds: () => number;
-  /** Reads which addresses the bridge's ports have taken since the last call. */
-  readonly findHolders?: () => void;
+  readonly holders?: HolderSearch;
   readonly trouble: (error: Error) => void;
 }
 
@@ -53,14 +52,11 @@ export interface StaticAddresses extends Keeper {
 
 /** The source check reports the VM's first frame. Where it cannot, the task asks by ARP for the addresses that VMs may use. */
 export function createStaticAddresses(options: StaticAddressesOptions): StaticAddresses {
-  const { leasing, pool, bridge, guards, cocoon, gate, kernel, gatewayOf, trouble } = options;
+  const { leasing, pool, bridge, guards, cocoon, gate, kernel, gatewayOf, holders, trouble } =
+    options;
   const { ledger } = leasing;
   /** By `MAC IP`. A port reports at most 32 frames at once. */
   const pending = new Map<string, Promise<boolean>>();
-  /** The ports that answered for a reserved address without a lease, by `PORT IP`. */
-  const keptBack = new Map<string, { readonly ip: Ip; readonly holder: BridgeHolder }>();
-  /** Those that have not answered in this look. */
-  let silent = new Map(keptBack);
 
   const mayUse = (port: number, mac: Mac): boolean =>
     guards.ports.claim(port, mac).kind !== "refused" || !bridge.options.macCheck;
@@ -100,9 +96,14 @@ export function createStaticAddresses(options: StaticAddressesOptions): StaticAd
     if (ledger.lease(ip) === undefined && bridge.charges.remaining(port) <= 0) return false;
     const additional = guards.ports.claim(port, mac).kind !== "first" && bridge.options.limit > 0;
     const use = { mac, ip, additional, cocoon: vm && cocoon.find(vm), seconds: options.seconds() };
-    options.findHolders?.();
-    if (!(await leasing.submit("REQUEST", (state, at) => decideResume(state, pool, use, at))))
-      return false;
+    holders?.catchUp();
+    const isLeased = await submitChecked(
+      leasing,
+      { holders, asker: port },
+      "REQUEST",
+      (state, at) => decideResume(state, pool, use, at),
+    );
+    if (!isLeased) return false;
     // The node may have closed during the commit, and the address may then be another node's.
     if (!isClosed(mac)) return place(port, mac);
     await leasing.submit("RELEASE", (state, at) => decideGuestRelease(state, mac, ip, at, "moved"));
@@ -130,8 +131,11 @@ export function createStaticAddresses(options: StaticAddressesOptions): StaticAd
     // The VM has a new MAC, and its old one still holds the address.
     if (reuse !== undefined)
       await leasing.submit("REUSE", (state, moment) => decideReuse(state, reuse, guards, moment));
-    const isLeased = await leasing.submit("REQUEST", (state, moment) =>
-      decideStatic(state, pool, use, moment),
+    const isLeased = await submitChecked(
+      leasing,
+      { holders, asker: port },
+      "REQUEST",
+      (state, moment) => decideStatic(state, pool, use, moment),
     );
     guards.ports.sync();
     return isLeased && place(port, mac);
@@ -162,19 +166,6 @@ export function createStaticAddresses(options: StaticAddressesOptions): StaticAd
         : decideFloat(state, pool, { ip, members, outsidePool: () => undefined }, moment);
     });
 
-  /** Nothing stops an unchecked VM from using an address that is reserved for another. Its owner must not get it meanwhile. */
-  function keepBack({ port, mac, ip }: ArpAnswer): void {
-    const name = bridge.links.get(port)?.name;
-    if (name === undefined || (bridge.options.macCheck && guards.ports.vmPorts.has(port))) return;
-    const key = `${port} ${ip}`;
-    silent.delete(key);
-    if (ledger.holders.of(ip).some(({ ports }) => ports.includes(name))) return;
-    // Linux answers on each of its interfaces.
-    const holder = { ports: [name], macs: ledger.vms.ofMac(mac)?.macs ?? [mac], isChecked: false };
-    keptBack.set(key, { ip, holder });
-    ledger.holders.add(ip, holder);
-  }
-
   const keeper = createKeeper({
     name: "static addresses",
     period: PERIOD,
@@ -196,22 +187,18 @@ export function createStaticAddresses(options: StaticAddressesOptions): StaticAd
       }
       const link = bridge.links.bridge;
       const isUnseen = unused.length > 0 && (!guards.reportsSources() || hasIdleVeth());
-      const asked = [...new Set([...(isUnseen ? unused : []), ...unreported(), ...unplaced()])];
-      silent = new Map(keptBack);
+      // A silent VM that held its address before the reservation sends no first frame.
+      const awaited = unused.filter((ip) => isUnseen || ledger.holders.has(ip));
+      const asked = [...new Set([...awaited, ...unreported(), ...unplaced()])];
       if (asked.length > 0 && link !== undefined) {
         const questions = asked.map((ip) => ({ wanted: ip, sender: gatewayOf(ip) }));
         const answered = (answer: ArpAnswer): void => {
           const { port, mac, ip } = answer;
           if (!asked.includes(ip) || !bridge.links.isOnBridge(bridge.links.get(port))) return;
-          if (unused.includes(ip)) keepBack(answer);
           if (bridge.leases.holds(mac, ip)) place(port, mac);
           else void leaseOnce(answer);
         };
         await kernel.scan(link, questions, answered, signal);
-      }
-      for (const [key, { ip, holder }] of silent) {
-        keptBack.delete(key);
-        ledger.holders.remove(ip, holder);
       }
       for (const answer of answers) void leaseOnce(answer);
       await Promise.all(pending.values());

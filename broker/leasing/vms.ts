@@ -28,6 +28,7 @@ import type { BindAnswer, OfferAnswer, VmLeasing } from "#broker/dhcp/server.ts"
 import type { Guards } from "#broker/guards/guards.ts";
 import { awaitOwnAddress } from "./await-own-address.ts";
 import type { Gate } from "./gate.ts";
+import { type HolderSearch, submitChecked, untilAsked } from "./holder-check.ts";
 import { PendingBinds } from "./pending-binds.ts";
 import type { Leasing } from "./writer.ts";
 
@@ -39,8 +40,7 @@ export interface VmsOptions {
   readonly cocoon: Pick<CocoonList, "find" | "waitFor">;
   readonly gate: Gate;
   readonly emit: (event: BusinessEvent) => void;
-  /** Reads which addresses the bridge's ports have taken since the last call. */
-  readonly findHolders?: (() => void) | undefined;
+  readonly holders?: HolderSearch | undefined;
 }
 
 /** Undefined for a relayed request. */
@@ -65,7 +65,7 @@ export class Vms implements VmLeasing {
     this.#binds = new PendingBinds(options.gate);
   }
 
-  /** Returns a promise only when it has to wait for a commit, a namespace or Cocoon. */
+  /** Returns a promise only when it has to wait for a commit, a namespace, Cocoon or ARP. */
   offer(request: OfferRequest, port?: number): Eventually<OfferAnswer> {
     const { leasing, bridge, guards, gate } = this.#options;
     const { mac } = request;
@@ -82,7 +82,7 @@ export class Vms implements VmLeasing {
       return answer;
     };
     const answer = this.#identify(mac, port, (cocoon) =>
-      this.#offer({ ...request, ...sender, cocoon }),
+      this.#offerUnused({ ...request, ...sender, cocoon }, port),
     );
     if (!(answer instanceof Promise)) return charge(answer);
     const pendingAt = takesAddress(leasing.ledger, request, []) ? port : undefined;
@@ -101,7 +101,7 @@ export class Vms implements VmLeasing {
     if (port !== undefined) bridge.charges.charge(port, ip, mac);
     try {
       return await this.#identify(mac, port, async (cocoon, vm) => {
-        const answer = await this.#bind({ ...request, ...sender, cocoon });
+        const answer = await this.#bind({ ...request, ...sender, cocoon }, port);
         if (answer.kind !== "bound") return answer;
         if (port !== undefined) bridge.charges.charge(port, ip, mac);
         await guards.ports.secured(port);
@@ -173,10 +173,10 @@ export class Vms implements VmLeasing {
 
   /** Checks the request against its port, and puts an admitted MAC on that port. */
   #admit(request: OfferRequest | BindRequest, port: Port): Sender | "refused" | "limited" {
-    const { leasing, bridge, guards, findHolders } = this.#options;
+    const { leasing, bridge, guards, holders } = this.#options;
     const { macCheck, limit } = bridge.options;
     const { mac } = request;
-    findHolders?.();
+    holders?.catchUp();
     if (port === undefined) return macCheck && bridge.isPresent(mac) ? "refused" : {};
     const verdict = guards.ports.claim(port, mac);
     const [held, remaining] = [bridge.leases.of(mac), bridge.charges.remaining(port)];
@@ -218,6 +218,18 @@ export class Vms implements VmLeasing {
     });
   }
 
+  /** The offer holds its address during the question. It moves on when a holder answers. */
+  #offerUnused(request: OfferRequest, port: Port): Eventually<OfferAnswer> {
+    const { leasing, pool, holders } = this.#options;
+    if (holders?.mustAsk(port) !== true) return this.#offer(request);
+    return untilAsked(holders, pool, async (mayGive) => {
+      const answer = await this.#offer(request);
+      const offered = answer.kind === "offer" ? [answer.ip] : [];
+      mayGive(offered.filter((ip) => leasing.ledger.lease(ip)?.state !== "leased"));
+      return answer;
+    });
+  }
+
   #offer(request: OfferRequest, mayReuse = true): Eventually<OfferAnswer> {
     const { leasing, pool, guards, gate, emit } = this.#options;
     const { mac } = request;
@@ -241,8 +253,8 @@ export class Vms implements VmLeasing {
     return room.then((isFreed) => this.#offer(request, isFreed));
   }
 
-  async #bind(request: BindRequest): Promise<BindAnswer> {
-    const { leasing, pool, guards, gate } = this.#options;
+  async #bind(request: BindRequest, asker: Port): Promise<BindAnswer> {
+    const { leasing, pool, guards, gate, holders } = this.#options;
     const { mac, ip, mode } = request;
     // A client that remembers its lease starts without a DISCOVER.
     if (mode === "init-reboot" && gate.verdict(mac).answer === "allocate") {
@@ -252,7 +264,7 @@ export class Vms implements VmLeasing {
     using pending = this.#binds.begin(mac, ip, addressOfGuest(leasing.ledger, pool, mac) === ip);
     let reason = pending.refusal();
     if (reason !== undefined) return { kind: "silent", reason };
-    const outcome = await leasing.submit("REQUEST", (ledger, moment) =>
+    const outcome = await submitChecked(leasing, { holders, asker }, "REQUEST", (ledger, moment) =>
       decideBind(ledger, pool, request, moment),
     );
     // The node may have closed meanwhile. The VM must not count as the holder when it asks again.

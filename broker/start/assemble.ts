@@ -18,6 +18,7 @@ import { createCommitWatch } from "#broker/leasing/commit-watch.ts";
 import { createContainers, detach } from "#broker/leasing/containers.ts";
 import { type Effects, createEffects } from "#broker/leasing/effect-handlers.ts";
 import type { Gate } from "#broker/leasing/gate.ts";
+import type { HolderSearch } from "#broker/leasing/holder-check.ts";
 import { type Mirroring, createMirroring } from "#broker/leasing/mirror-keeper.ts";
 import { type SpoolFolder, type Spooler, createSpooler } from "#broker/leasing/spool-drain.ts";
 import { Vms } from "#broker/leasing/vms.ts";
@@ -195,15 +196,15 @@ export function createAllocators(
   { pool, telemetry, health, routes, bootId, readText, twins }: ServicesOptions,
   { leasing, bridge, guards, cocoon }: Services,
   gate: Gate,
-  findHolders?: () => void,
+  holders?: HolderSearch,
 ): Allocators {
   const emit = telemetry.record.bind(telemetry);
-  const vms = new Vms({ leasing, bridge, guards, cocoon, pool, gate, emit, findHolders });
+  const vms = new Vms({ leasing, bridge, guards, cocoon, pool, gate, emit, holders });
   const containers = createContainers({
     leasing,
     vms,
     gate,
-    findHolders,
+    holders,
     routeStands: (ip) => routes.stands(ip),
   });
   const node = {

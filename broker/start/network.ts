@@ -3,6 +3,7 @@
 import { parsePrefix } from "#core/address/prefix.ts";
 import { decideAdopt } from "#core/decide/vm-leases.ts";
 import { concernsVmRecord } from "#core/ledger/record.ts";
+import { holdersFile } from "#state/holders-file.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { type BridgeHoldersTask, createBridgeHolders } from "#broker/holders/bridge-holders.ts";
 import { interfaceIndex } from "#broker/linux/libc.ts";
@@ -10,6 +11,7 @@ import { smallestMtu } from "#broker/linux/mtu.ts";
 import { namesByMac } from "#broker/linux/nic-names.ts";
 import { openNodePorts, rememberNodePorts } from "#broker/linux/node-ports.ts";
 import { openPeerAddresses } from "#broker/linux/ports/peer-addresses.ts";
+import { listenForArp, scanBridge } from "#broker/linux/ports/port-arp.ts";
 import { openUplinkRoutes } from "#broker/linux/uplink-routes.ts";
 import type { PeerRoutes } from "#broker/peers/peer-routes.ts";
 import { type BridgeMtu, createBridgeMtu } from "#broker/setup/bridge-mtu.ts";
@@ -85,7 +87,8 @@ export async function setUpNetwork(host: Host): Promise<Network> {
   const holders = createBridgeHolders({
     leasing: services.leasing,
     ports: services.guards.ports,
-    kernel,
+    wire: { scan: scanBridge, listen: listenForArp },
+    file: holdersFile(config.stateDir, kernel.boot),
     addresses: host.opened.use(openPeerAddresses()),
     gatewayOf: (ip) => gatewayOf(served.recorded, ip),
     health,
@@ -95,7 +98,8 @@ export async function setUpNetwork(host: Host): Promise<Network> {
   // The first ARP scan would take the pods of an earlier network for VMs.
   if (config.firstTakeover) await holders.readAll();
   await startGuards(host);
-  if (!config.firstTakeover) await holders.begin(host.signal);
+  if (!config.firstTakeover) await holders.begin();
+  services.onCommit((_changes, inverses) => holders.committed(inverses));
   return { poolFile, mtu, keeper, uplinks, peerRoutes, holders };
 }
 

@@ -7,6 +7,7 @@ import { problemOf } from "#core/problems/table.ts";
 import { createApiHandlers } from "#broker/api-handlers.ts";
 import { type MetricsListener, startMetricsListener } from "#broker/api/metrics-listener.ts";
 import { createReservationHandlers } from "#broker/api/reservation-handlers.ts";
+import { forOperator } from "#broker/leasing/holder-check.ts";
 import { startApiServer } from "#broker/api/server.ts";
 import { poolView } from "#broker/api/views.ts";
 import { openControlSocket } from "#broker/cocoon/control-socket.ts";
@@ -89,7 +90,15 @@ function handlersOf(host: Host, node: ReadyNode): Parameters<typeof startApiServ
       telemetry,
       health,
       reservations: withClusterNames(
-        createReservationHandlers({ leasing, effects, bridge, pool, vms, site, hasVmNames }),
+        createReservationHandlers({
+          leasing: forOperator(leasing, node.network.holders),
+          effects,
+          bridge,
+          pool,
+          vms,
+          site,
+          hasVmNames,
+        }),
         node.cluster.membership?.moving.reservations,
       ),
       fsck: node.repair.fsck,

@@ -60,7 +60,7 @@ export async function setUp(host: Host): Promise<ReadyNode> {
   const { membership } = cluster;
   const blockChanges = wireBlocks(host, owner, membership);
   const gate = { verdict: host.admission.onNode, elsewhere: membership?.moving };
-  const allocators = createAllocators(host, services, gate, () => network.holders.catchUp());
+  const allocators = createAllocators(host, services, gate, network.holders);
   const dhcp = await openDhcp(host, network, allocators.vms);
   const conflists = keepConflists(host, network);
   services.onDisagreement(() => {

@@ -30,7 +30,7 @@ export function leaseStatics(host: Host, gate: Gate, { holders }: Network): Stat
     gate,
     kernel,
     gatewayOf: (ip) => gatewayOf(served.recorded, ip),
-    findHolders: () => holders.catchUp(),
+    holders,
     seconds: () => served.config.dhcpLeaseSeconds,
     trouble: (error) => telemetry.log.warn(`a static address is not leased: ${error.message}`),
   });

@@ -10,6 +10,7 @@ import { readyFileOf } from "#conflist/ready-file.ts";
 import { removeConflist } from "#conflist/write.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import { type Step, planFileRemoval } from "#provision/plan.ts";
+import { HOLDERS_FILE } from "#state/holders-file.ts";
 import { MEMBER_FILE, PEERS_FILE, readPromises } from "#state/member-file.ts";
 import { NODE_RECORD_FILE } from "#state/node-record.ts";
 import { type PoolFile, readPoolFile, writePoolFile } from "#state/pool-file.ts";
@@ -216,7 +217,9 @@ const statePaths = (config: Config, awaitsRelease: boolean): readonly string[] =
   config.guestMtuPath,
   config.additionalMacsPath,
   config.hostsPath,
-  ...[join(config.stateDir, PEERS_FILE)].filter((path) => existsSync(path)),
+  ...[PEERS_FILE, HOLDERS_FILE]
+    .map((name) => join(config.stateDir, name))
+    .filter((path) => existsSync(path)),
   config.socket,
   readyFileOf(config.socket),
   join(config.stateDir, NODE_RECORD_FILE),

@@ -121,7 +121,7 @@ export function decideReserve(
   const outside = isOfPool(pool, ip) ? undefined : ({ outsidePool: true } as const);
   const reason =
     (outside || ipFamily(ip) !== 4 ? outsideFault(ip, request) : undefined) ??
-    (user === undefined ? occupantOf(ledger, ip, holder.name) : undefined);
+    (user === undefined ? occupantOf(ledger, ip, macsOf(ledger, holder)) : undefined);
   if (reason !== undefined) return unchanged(cannotReserve(ip, reason));
   const reservation = {
     ip,
@@ -213,14 +213,28 @@ function outsideFault(ip: Ip, { outsidePool, cluster }: ReserveRequest): string 
   return cluster === true ? STAYS : undefined;
 }
 
-/** What keeps the address from being reserved. An offer to `own` does not. */
-export function occupantOf(ledger: Ledger, ip: Ip, own?: string): string | undefined {
+const macsOf = (ledger: Ledger, { kind, name }: ReservationHolder): readonly Mac[] =>
+  kind === "mac"
+    ? [name]
+    : [
+        ...(ledger.vms.get(name)?.macs ?? []),
+        ...ledger.names.ofName(name).flatMap(({ mac }) => mac ?? []),
+      ];
+
+/** What keeps the address from being reserved for a VM with the MACs `own`. */
+export function occupantOf(ledger: Ledger, ip: Ip, own: readonly Mac[]): string | undefined {
   const lease = ledger.lease(ip);
   if (lease?.state === "leased") return `leased to ${describeUser(lease)}`;
   if (lease?.state === "quarantined") return "quarantined";
   if (lease?.sticky !== undefined) return `kept for the sticky name ${lease.sticky}`;
   const mac = ledger.offer(ip)?.mac;
-  return mac === undefined || mac === own ? undefined : `offered to VM ${mac}`;
+  if (mac !== undefined && !own.includes(mac)) return `offered to VM ${mac}`;
+  const holder = ledger.holders.obstacleFor(ip, own);
+  if (holder === undefined) return undefined;
+  const way = holder.forget
+    ? `; if that machine is gone, run cocoon-net leases --forget ${ip}`
+    : "";
+  return `in use on port ${holder.ports.join(", ")}, by ${holder.macs.join(", ")}${way}`;
 }
 
 export const cannotReserve = (ip: Ip, reason: string): BrokerError =>

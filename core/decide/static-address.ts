@@ -161,10 +161,10 @@ function obstacleToFloating(
   const wasFound = lease?.state === "leased" && lease.owner.kind === "found";
   if (wasFound && lease.owner.kind === "found" && lease.owner.evidence === WAS_FLOATING)
     return undefined;
-  if (wasFound && members.some((name) => macsOfVm(ledger, name).some((mac) => mac === lease.mac)))
-    return undefined;
+  const macs = members.flatMap((name) => macsOfVm(ledger, name));
+  if (wasFound && macs.some((mac) => mac === lease.mac)) return undefined;
   if (ledger.isWithheld(ip)) return "possibly another node's";
-  return (isOfPool(pool, ip) ? undefined : outsidePool(ip)) ?? occupantOf(ledger, ip);
+  return (isOfPool(pool, ip) ? undefined : outsidePool(ip)) ?? occupantOf(ledger, ip, macs);
 }
 
 const endlessLease = (draft: Draft, pool: Pool, ip: Ip, mac: Mac, now: Millis): GuestLease => ({

@@ -1,4 +1,4 @@
-// The ports of the bridge that hold each address, whatever the ledger records. In memory only: the host shows them again.
+// The ports of the bridge that hold each address, whatever the ledger records. They are no records: the host shows them.
 
 import type { Ip, Mac } from "#core/address/address.ts";
 
@@ -9,6 +9,10 @@ export interface BridgeHolder {
   readonly macs: readonly Mac[];
   /** The source check drops its frames from every address that it has not leased. */
   readonly isChecked: boolean;
+  /** It did not answer the last ARP question. It may be paused, or gone. */
+  readonly isSilent?: boolean;
+  /** Ends a holder that only ARP has shown. Absent for a namespace. */
+  readonly forget?: () => void;
 }
 
 export class BridgeHolders {
@@ -37,6 +41,13 @@ export class BridgeHolders {
     return this.#byIp
       .get(ip)
       ?.find(({ isChecked, macs }) => !isChecked && (mac === undefined || !macs.includes(mac)));
+  }
+
+  /** A holder that keeps the address from being reserved for these MACs. A checked VM does not if one of them holds it too. */
+  obstacleFor(ip: Ip, macs: readonly Mac[]): BridgeHolder | undefined {
+    const all = this.of(ip);
+    const others = all.filter((one) => !one.macs.some((mac) => macs.includes(mac)));
+    return others.find(({ isChecked }) => !isChecked || others.length === all.length);
   }
 
   add(ip: Ip, holder: BridgeHolder): void {

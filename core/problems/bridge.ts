@@ -35,6 +35,12 @@ export const BRIDGE_PROBLEMS = {
     advice: "restart the pod or VM that did not get it from the broker; to see the one that did",
     run: "cocoon-net why {ip}",
   },
+  "many-addresses": {
+    what: "Addresses behind the port {port} can be allocated a second time",
+    why: "the port answers ARP for more addresses of the pool than the broker keeps back",
+    advice:
+      "give the machines behind it reservations or addresses outside the pool, and turn off their proxy ARP",
+  },
   "other-allocator": {
     what: "Another allocator gives out addresses on {bridge}",
     why: "the network {network} in {file} does not know the broker's leases",

@@ -3,7 +3,7 @@
 import { expect, test, vi } from "vitest";
 import { ip } from "#core/address/address.ts";
 import type { Evidence, Sighting } from "#core/ports.ts";
-import { createUseKeeper } from "#broker/leasing/addresses-in-use.ts";
+import { createUseKeeper, tellFound } from "#broker/leasing/addresses-in-use.ts";
 import { Health } from "#broker/telemetry/health.ts";
 import { pool } from "#test/core/lease-fixtures.ts";
 import { quietTelemetry, servicesOn } from "#test/kit/services-on.ts";
@@ -36,4 +36,8 @@ test("what is in use without a record is kept from everyone, told, and given a r
   expect(touch).toHaveBeenCalledOnce();
   end.abort();
   await running;
+
+  const restarted = new Health();
+  tellFound([], { leasing, health: restarted, log });
+  expect(restarted.warnings()).toEqual(health.warnings());
 });

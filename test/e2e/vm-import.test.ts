@@ -27,8 +27,12 @@ test("imported hosts outside the pool work by DHCP and without, and never share 
   expect(await node.cocoonNet("reserve", "--list")).toBe("No reservations.\n");
 
   // A pod of another allocator has the third host's address.
-  await run(await node.plugGuest("pod", mac(9)), `ip address add ${at(7)}/24 dev eth0`);
+  const pod = await node.plugGuest("pod", mac(9));
+  await run(pod, `ip address add ${at(7)}/24 dev eth0`);
+  expect((await node.tryCocoonNet("vm", "import", file)).stdout).toMatch(/^4 .* in use on port/m);
+  await run(pod, "ip address flush dev eth0");
   expect(await node.cocoonNet("vm", "import", file)).toMatch(/^4 +vm3 .* added/m);
+  await run(pod, `ip address add ${at(7)}/24 dev eth0`);
   expect(await node.cocoonNet("vm", "import", file)).not.toContain("added");
   expect(await node.vms.boot(mac(3))).toMatch(/\.10\d$/);
 
@@ -54,11 +58,11 @@ test("without the MAC check, a reserved address waits while another VM answers f
   const reply = arpRequest({ from: mac(1), ip: ip(at(5)), target: ip(at(1)) });
   reply.writeUInt16BE(2, 20);
   const isQuestion = (frame: Buffer) => frame.subarray(38, 42).join(".") === at(5);
+  await node.cocoonNet("reserve", at(5), "--mac", mac(2));
   vm.adopt(
     setInterval(() => received(silent).some(isQuestion) && silent.send(reply), 10),
     clearInterval,
   );
-  await node.cocoonNet("reserve", at(5), "--mac", mac(2));
   const isListed = async () =>
     (await node.cocoonNet("reserve", "--list")).includes("in use on port silent");
   await waitFor(isListed, { what: "the other VM" });

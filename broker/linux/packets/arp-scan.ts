@@ -12,8 +12,15 @@ import type { Millis } from "#core/time.ts";
 import { int32, socketCalls, trySetOption } from "#broker/linux/libc.ts";
 import { ipBytes } from "#broker/linux/netlink/route-codec.ts";
 import type { ArpAnswer, ArpStation } from "#broker/node/port-kernel.ts";
-import { arpRepliesFilter } from "./dhcp-filter.ts";
-import { ETH_P_ALL, attachFilter, bindSocket, linkAddress, openFrameSocket } from "./dhcp-libc.ts";
+import { arpFilter, arpRepliesFilter } from "./dhcp-filter.ts";
+import {
+  ETH_P_ALL,
+  attachFilter,
+  bindSocket,
+  bindToArrivals,
+  linkAddress,
+  openFrameSocket,
+} from "./dhcp-libc.ts";
 
 const ETHERNET_ARP = 0x0806;
 const [REQUEST, REPLY] = [1, 2];
@@ -105,6 +112,21 @@ export async function scanArp(scan: ArpScan): Promise<number> {
 async function receive(fd: number, after: Millis, { received, signal }: ArpScan): Promise<void> {
   await delay(after);
   signal?.throwIfAborted();
+  readPackets(fd, received);
+}
+
+/** Queues the ARP packets that arrive on any link, until they are read. */
+export function openArpQueue(): Disposable & { read(received: ArpScan["received"]): void } {
+  using opened = new DisposableStack();
+  const fd = opened.adopt(openFrameSocket(), socketCalls.close);
+  trySetOption(fd, "receiveBufferForce", int32(BUFFER_BYTES));
+  attachFilter(fd, arpFilter());
+  bindToArrivals(fd, 0, "the socket for ARP");
+  const held = opened.move();
+  return { read: (received) => readPackets(fd, received), [Symbol.dispose]: () => held.dispose() };
+}
+
+function readPackets(fd: number, received: ArpScan["received"]): void {
   const [frame, from] = [Buffer.alloc(at.end), linkAddress(0, 0)];
   const macAt = (offset: number): Mac => macFromBytes(frame.subarray(offset));
   for (let count = 0; count < READ_LIMIT; count++) {

@@ -95,6 +95,9 @@ export const arpRepliesFilter = (): Uint8Array =>
     ...VERDICTS,
   ]);
 
+export const arpFilter = (): Uint8Array =>
+  assemble([...only(LOAD_HALF, ETHERTYPE, ETHERTYPE_ARP), ...VERDICTS]);
+
 /** For the same kind of socket: whole UDP datagrams of IPv4 from port 67 to port 68. */
 export const serverRepliesFilter = (): Uint8Array =>
   assemble([

@@ -1,8 +1,9 @@
 // ARP on the bridge's ports (RFC 826): a scan whose answers carry their port, and a reply on one port.
 
 import { isStationMac } from "#core/address/address.ts";
-import type { ArpStation, PortKernel } from "#broker/node/port-kernel.ts";
-import { scanArp, sendArp } from "#broker/linux/packets/arp-scan.ts";
+import type { ArpAnswer, ArpStation } from "#broker/node/port-kernel.ts";
+import type { ArpListener, ArpWire } from "#broker/node/arp-wire.ts";
+import { type ArpPacket, openArpQueue, scanArp, sendArp } from "#broker/linux/packets/arp-scan.ts";
 
 /** A frame that the link does not take is lost, as on any network. */
 export function sendArpReply(fd: number, port: number, from: ArpStation, to: ArpStation): void {
@@ -11,20 +12,35 @@ export function sendArpReply(fd: number, port: number, from: ArpStation, to: Arp
   sendArp(fd, port, { isReply: true, destination: to.mac, sender: from, target });
 }
 
-export const scanBridge: PortKernel["scan"] = async (bridge, questions, answered, signal) => {
+const ofStations =
+  (heard: (sender: ArpAnswer) => void) =>
+  ({ port, mac, ip, source }: ArpPacket): void => {
+    if (mac === source && isStationMac(mac)) heard({ port, mac, ip });
+  };
+
+export function listenForArp(): ArpListener {
+  const queue = openArpQueue();
+  return { ...queue, read: (heard) => queue.read(ofStations(heard)) };
+}
+
+export const scanBridge: ArpWire["scan"] = async (
+  bridge,
+  questions,
+  answered,
+  signal,
+  patience = 300,
+) => {
   await scanArp({
     link: bridge.index,
     onPorts: true,
     attempts: 2,
-    patience: 300,
+    patience,
     requests: () =>
       questions.map(({ wanted, sender }) => ({
         sender: { mac: bridge.mac, ip: sender },
         target: { ip: wanted },
       })),
-    received({ port, mac, ip, source }) {
-      if (mac === source && isStationMac(mac)) answered({ port, mac, ip });
-    },
+    received: ofStations(answered),
     signal,
   });
 };
