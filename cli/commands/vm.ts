@@ -53,13 +53,18 @@ export function vmCommand(context: Context): Command {
     .option("--source <cidrs>", "further prefixes from which it may send; '' for none", collect);
   add(
     set,
-    (client, name) => {
+    async (client, name) => {
       const { mac: macs, source: sources } = set.opts<{ mac?: string[]; source?: string[] }>();
       if ((macs ?? sources) === undefined)
         throw new BrokerError("invalid-request", "nothing to set", {
           hint: "give --mac or --source",
         });
-      return client.setVm(name, { macs, sources });
+      const vm = await client.setVm(name, { macs, sources });
+      if (vm.macs.length === 0 && vm.sources.length > 0)
+        context.terminal.err(
+          `note: the record has no MAC, so its prefixes apply only once a VM has the trusted name ${JSON.stringify(vm.name)}; give its MAC with --mac\n`,
+        );
+      return vm;
     },
     (vm) => vmTable([vm]),
   );

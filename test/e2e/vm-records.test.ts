@@ -68,6 +68,8 @@ test("a source prefix passes for its VM alone, until it is taken away", async ()
   expect(refused.stderr).toContain("overlaps the pool's subnet");
   await run(node, `ip route add 172.30.0.0/16 via ${ROUTER_IP}`);
   await expect(cli(node, "vm set r --source 172.30.5.0/24")).rejects.toThrow("the host's route");
+  const withoutMac = await node.tryCocoonNet("vm", "set", "r", "--source", "172.31.0.9");
+  expect(withoutMac).toMatchObject({ code: 0, stderr: expect.stringContaining("has no MAC") });
   await run(node, "ip route add 192.168.50.0/24 via 10.94.0.2");
   await cli(node, `vm set r --mac ${mac(1)} --source 192.168.50.0/24,172.31.0.9`);
   const allowed = async (tap = router, from = mac(1)) => {
