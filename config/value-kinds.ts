@@ -100,7 +100,7 @@ export const LIST_LIMIT = 256;
 const MAX_PATH_LENGTH = 4096;
 
 export const cidr = z.string().check(
-  z.refine((text) => parsePrefix(text) !== undefined, "is not a CIDR such as 10.88.100.0/24"),
+  z.refine((text) => parsePrefix(text) !== undefined, "is not a CIDR such as 10.77.100.0/24"),
   z.refine((text) => parsePrefix(text) === undefined || !hasHostBits(text), "has host bits set"),
 );
 export const ipAddress = z

@@ -43,13 +43,13 @@ export function parseIpv4(text: string): Ip | undefined {
   return ip !== undefined && ipFamily(ip) === 4 ? ip : undefined;
 }
 
-/** Reads `10.0.0.0/8` or `10.0.0.0/8=10.88.0.5`. A string says what is wrong. */
+/** Reads `10.0.0.0/8` or `10.0.0.0/8=10.77.100.5`. A string says what is wrong. */
 export function parseRoute(text: string): RouteSetting | string {
   const [target = "", via, ...rest] = text.split("=");
   const destination = parsePrefix(target);
   const router = via === undefined ? undefined : parseIpv4(via);
   if (destination?.family !== 4 || rest.length > 0 || (via !== undefined && router === undefined))
-    return "is not an IPv4 route such as 10.0.0.0/8 or 10.0.0.0/8=10.88.0.5";
+    return "is not an IPv4 route such as 10.0.0.0/8 or 10.0.0.0/8=10.77.100.5";
   return hasHostBits(target) ? "has host bits set" : { destination, router };
 }
 

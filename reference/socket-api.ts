@@ -54,7 +54,7 @@ The broker serves HTTP on the Unix socket \`/run/cocoon-net/broker.sock\`, which
 
 \`\`\`sh
 curl --unix-socket /run/cocoon-net/broker.sock http://localhost/v1/leases
-curl --unix-socket /run/cocoon-net/broker.sock http://localhost/v1/reservations -d '{"vm": "db-1", "ip": "10.88.100.50"}'
+curl --unix-socket /run/cocoon-net/broker.sock http://localhost/v1/reservations -d '{"vm": "db-1", "ip": "10.77.100.50"}'
 \`\`\`
 
 ${table(["route", "query", "JSON body", "meaning"], rows)}

@@ -50,7 +50,7 @@ export function parseBlock(text: string): Prefix {
     throw new BrokerError(
       "invalid-request",
       `${JSON.stringify(text)} is not an IPv4 network from /8 to /30`,
-      { hint: "write it like 10.88.101.0/24" },
+      { hint: "write it like 10.77.101.0/24" },
     );
   if (hasHostBits(text))
     throw new BrokerError("invalid-request", `${text} has host bits set`, {

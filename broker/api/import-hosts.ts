@@ -21,7 +21,7 @@ export function createHostImport(
         "invalid-request",
         `\`hosts\` is not a list of at most ${MAX_IMPORTED_HOSTS} hosts`,
         {
-          hint: 'send {"hosts": [{"mac": "52:54:00:12:34:56", "ip": "10.88.100.7", "name": "db-1"}]}; `dryRun` and `skipRefused` are true or false',
+          hint: 'send {"hosts": [{"mac": "52:54:00:12:34:56", "ip": "10.77.100.7", "name": "db-1"}]}; `dryRun` and `skipRefused` are true or false',
         },
       );
     const known = await site();

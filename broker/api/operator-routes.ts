@@ -54,7 +54,7 @@ export function blockRequestOf(body: unknown): BlockRequest {
   const parsed = z.safeParse(blockRequest, body);
   if (parsed.success) return parsed.data;
   throw new BrokerError("invalid-request", "the body does not describe a block", {
-    hint: 'send {"subnet": "10.88.101.0/24"}',
+    hint: 'send {"subnet": "10.77.101.0/24"}',
   });
 }
 
@@ -62,6 +62,6 @@ export function removalRequestOf(body: unknown): RemovalRequest {
   const parsed = z.safeParse(removalRequest, body);
   if (parsed.success) return parsed.data;
   throw new BrokerError("invalid-request", "the body does not describe a block to remove", {
-    hint: 'send {"subnet": "10.88.101.0/24"}; the only other key is "dryRun"',
+    hint: 'send {"subnet": "10.77.101.0/24"}; the only other key is "dryRun"',
   });
 }

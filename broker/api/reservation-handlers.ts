@@ -187,7 +187,7 @@ function readRequest(body: unknown): ReservationRequest {
   const [key] = error?.issues[0]?.path ?? [];
   if (key === "cluster" || key === "ip")
     throw new BrokerError("invalid-request", `\`${key}\` has the wrong type`, {
-      hint: 'send, for example, {"vm": "db-1", "ip": "10.88.100.7", "cluster": true}',
+      hint: 'send, for example, {"vm": "db-1", "ip": "10.77.100.7", "cluster": true}',
     });
   const isSingle = (data?.mac ?? data?.vm) !== undefined;
   if (

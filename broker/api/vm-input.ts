@@ -28,7 +28,7 @@ export function readMac(text: string): Mac {
 
 export function readIp(text: string): Ip {
   const ip = parseIp(withoutLength(text));
-  if (ip === undefined) throw invalid(text, "an IP address", "10.88.100.7");
+  if (ip === undefined) throw invalid(text, "an IP address", "10.77.100.7");
   return ip;
 }
 

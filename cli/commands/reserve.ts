@@ -13,9 +13,9 @@ import { BrokerError } from "#core/errors.ts";
 const NOTES = `
 Examples:
   cocoon-net reserve --vm db-1
-  cocoon-net reserve 10.88.100.50 --mac 52:54:00:12:34:56
+  cocoon-net reserve 10.77.100.50 --mac 52:54:00:12:34:56
   cocoon-net reserve --vm db-2 --mac 52:54:00:12:34:57
-  cocoon-net reserve 10.88.100.200 --floating --vm db-1,db-2
+  cocoon-net reserve 10.77.100.200 --floating --vm db-1,db-2
   cocoon-net reserve --list
   cocoon-net reserve --remove --vm db-1
 
