@@ -36,6 +36,7 @@ export interface ArpHoldersOptions extends OpenPortsOptions {
     read(): Promise<readonly Stored[]>;
     write(all: readonly Stored[]): Promise<void>;
   };
+  readonly readNamespaces: () => void;
   readonly gatewayOf: (ip: Ip) => Ip;
   /** The port answered for more addresses than count. */
   readonly limited: (port: string) => void;
@@ -101,8 +102,14 @@ export function createArpHolders(options: ArpHoldersOptions): ArpHolders {
     if (!isInNamespace && !isLeasedTo(mac, ip) && heard.add(answer)) follow(port).wait = FIRST_WAIT;
   }
 
+  /** The kernel shows a namespace's own addresses sooner, and also their end. */
+  function isOfNamespace({ port, mac }: ArpAnswer): boolean {
+    const peer = links.get(port)?.peer;
+    return peer?.mac === mac && peer.namespace >= 0;
+  }
+
   function catchUp(): void {
-    listener?.read((answer) => void (open.has(answer.port) && saw(answer)));
+    listener?.read((one) => void (open.has(one.port) && !isOfNamespace(one) && saw(one)));
   }
 
   /** Asks on one link, which may be the bridge itself. */
@@ -112,6 +119,7 @@ export function createArpHolders(options: ArpHoldersOptions): ArpHolders {
     const questions = [...ips].map((ip) => ({ wanted: ip, sender: gatewayOf(ip) }));
     const answered = (answer: ArpAnswer): void => void (ips.has(answer.ip) && answers.push(answer));
     if (mac !== undefined) await wire.scan({ index, mac }, questions, answered, signal, patience);
+    options.readNamespaces();
     return answers;
   }
 
@@ -145,7 +153,7 @@ export function createArpHolders(options: ArpHoldersOptions): ArpHolders {
       const own = answers.filter(({ mac }) => mac === holder.mac);
       holder.isSilent = !own.some(({ ip }) => ip === holder.ip);
       // A machine that answers only for other addresses has given this one up.
-      const hasLeft = holder.isSilent && own.length > 0;
+      const hasLeft = holder.isSilent && (own.length > 0 || isOfNamespace(holder));
       if (hasLeft || isLeasedTo(holder.mac, holder.ip)) heard.remove(holder);
     }
     answers.forEach(saw);

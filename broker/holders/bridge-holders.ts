@@ -57,6 +57,7 @@ export function createBridgeHolders(options: BridgeHoldersOptions): BridgeHolder
     bridge,
     isChecked,
     isExplained: (port) => namespaces.explains(port),
+    readNamespaces: () => namespaces.catchUp(),
     limited: (port) =>
       log.warn({ port }, `port ${port} answers ARP for many addresses; only some are kept back`),
   });

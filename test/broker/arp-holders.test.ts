@@ -46,6 +46,7 @@ function bridgeWith(link: object, holderOf: (wanted: Ip) => Mac | undefined, isC
     file: { read: async () => [], write: async () => {} },
     isChecked: () => isChecked,
     isExplained: () => false,
+    readNamespaces: () => {},
     gatewayOf: () => host(1),
     limited: () => {},
     trouble: (error) => expect.unreachable(error.message),
