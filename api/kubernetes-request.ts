@@ -18,7 +18,13 @@ export interface KubernetesAccess {
 /** A page of Nodes is far smaller. */
 const MAX_LINE_LENGTH = 32 * 2 ** 20;
 const [FIRST_RETRY, LONGEST_RETRY] = [SECOND, 15 * SECOND];
+/** An attempt that reaches no server costs it nothing, and the Node may have been deleted meanwhile. */
+const LONGEST_RECONNECT = 4 * SECOND;
 const MAX_RETRY_AFTER = 10 * MINUTE;
+/** Until the answer begins. The kernel alone would repeat a lost SYN after ever longer waits. */
+const FIRST_BYTE = 10 * SECOND;
+/** A watch is silent for most of its minute. After this time, TCP probes show within 10 s that its connection is dead. */
+const KEEPALIVE = 5 * SECOND;
 
 export class ApiFailure extends BrokerError {
   /** The HTTP status, if the server refused the request. */
@@ -33,7 +39,9 @@ export class ApiFailure extends BrokerError {
 
 /** The wait after a failure that followed `earlier` others. Its random part keeps a cluster's nodes from asking together. */
 export function retryDelay(failure: unknown, earlier: number): Millis {
-  const backoff = Math.min(LONGEST_RETRY, FIRST_RETRY * 2 ** earlier);
+  const wasAnswered = failure instanceof ApiFailure && failure.status !== undefined;
+  const longest = wasAnswered ? LONGEST_RETRY : LONGEST_RECONNECT;
+  const backoff = Math.min(longest, FIRST_RETRY * 2 ** earlier);
   const asked = failure instanceof ApiFailure ? failure.retryAfter : 0;
   return Math.max(asked, backoff) + Math.random() * Math.max(asked / 4, backoff);
 }
@@ -56,11 +64,12 @@ export async function* getJsonLines(
       accept: "application/json",
       "accept-encoding": "gzip",
     };
-    const error = (): Error => new Error(`no answer for ${silence / 1_000} s`);
-    const options = { ca, headers, signal, agent: false, silence: { limit: silence, error } };
+    const error = (): Error => new Error(`no answer for ${(response ? silence : FIRST_BYTE) / 1_000} s`);
+    const options = { ca, headers, signal, agent: false, silence: { limit: FIRST_BYTE, error } };
     response = await sendRequest(url + path, options);
     if (response.statusCode !== 200)
       throw refusal(url, response.statusCode, response.headers["retry-after"]);
+    response.socket.setTimeout(silence).setKeepAlive(true, KEEPALIVE);
     accepted?.();
     // The loop below receives the pipeline's error.
     const body: Readable =

@@ -127,6 +127,27 @@ test("the waits double up to 30 s and have a random part, and a working watch re
   expect(shares.size).toBe(8);
 });
 
+test("without an answer, the waits stay below 8 s", async () => {
+  await using feed = await openFeed();
+  let answer = await feed.watching();
+  for (const least of [1, 2, 4, 4, 4]) {
+    answer.destroy();
+    const next = await feed.next();
+    expect(next.waited).toBeGreaterThan(least * 1_000);
+    expect(next.waited).toBeLessThan(least * 2_000);
+    answer = next.answer;
+  }
+});
+
+test("the kernel probes a silent watch within seconds, so that a dead connection ends", async () => {
+  await using feed = await openFeed();
+  const watch = await feed.watching();
+  watch.write(event("ADDED", node("c", "8")));
+  await expect.poll(() => feed.seen).toContain("a b c");
+  const socket = await run(["ss", "-Htno", "sport", "=", `:${watch.socket?.remotePort}`]);
+  expect(socket).toMatch(/timer:\(keepalive,[^,m]*(ms)?,/);
+});
+
 test.each<[string, (answer: ServerResponse) => unknown, number, number]>([
   ["seconds", (answer) => answer.writeHead(429, { "retry-after": "40" }).end(), 40, 50],
   [
