@@ -64,7 +64,8 @@ export async function* getJsonLines(
       accept: "application/json",
       "accept-encoding": "gzip",
     };
-    const error = (): Error => new Error(`no answer for ${(response ? silence : FIRST_BYTE) / 1_000} s`);
+    const error = (): Error =>
+      new Error(`no answer for ${(response ? silence : FIRST_BYTE) / 1_000} s`);
     const options = { ca, headers, signal, agent: false, silence: { limit: FIRST_BYTE, error } };
     response = await sendRequest(url + path, options);
     if (response.statusCode !== 200)
