@@ -5,7 +5,8 @@ import { type Prefix, formatPrefix, overlaps, parsePrefix } from "#core/address/
 import { parseIpv6Prefix, twinCollision } from "#core/address/twin.ts";
 import { BrokerError } from "#core/errors.ts";
 import { isCloud } from "#core/platforms.ts";
-import type { ClusterConfig } from "./records.ts";
+import type { CentralStore } from "./central-store.ts";
+import { type ClusterConfig, readClusterConfig, readNode } from "./records.ts";
 
 /** In the cluster's settings, it tells the nodes to remove their prefix. Without the key they keep it. */
 export const NO_PREFIX = "none";
@@ -49,4 +50,15 @@ export function refuseCollision(text: string | undefined, ranges: readonly Prefi
   if (prefix === undefined || fault === undefined) return;
   const reason = `the node's IPv6 prefix ${formatPrefix(prefix)} ${fault.reason}`;
   throw new BrokerError("address-unavailable", reason, { hint: fault.hint });
+}
+
+/** Throws like {@link refuseCollision}, before an address of any of the cluster's blocks moves to the node. */
+export async function refuseCollisionOn(
+  { store, keys }: CentralStore,
+  node: string,
+): Promise<void> {
+  const [settings, entry] = await store.get([keys.config, keys.nodes(node)]);
+  const [config, record] = [readClusterConfig(settings?.value ?? ""), readNode(entry?.value ?? "")];
+  if ("value" in config && "value" in record)
+    refuseCollision(record.value.ipv6Prefix, config.value.parents);
 }

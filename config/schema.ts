@@ -124,7 +124,7 @@ export const settings = {
     placeholder: "cidr",
     fallback: "from pool.json, else none",
     meaning:
-      "Traffic forwarded from the bridge to this range is dropped; may be repeated. With an IPv6 range the node accepts no IPv6 from the bridge.",
+      "Traffic forwarded from the bridge to this range is dropped; may be repeated. With an IPv6 range, a node without an IPv6 prefix accepts no IPv6 from the bridge.",
     usedBy: served,
   }),
   dropInternalAccess: setting("switch", "drop-internal-access", offByDefault, {

@@ -101,6 +101,8 @@ function choicesOf(pool: PoolFile): string[] {
     ...pool.dropCIDRs.map((range) => `--drop-cidr=${range}`),
     ...(pool.dropInternalAccess ? ["--drop-internal-access"] : []),
     ...(pool.makeDefault === true ? ["--make-default"] : []),
+    // On platform local the prefix is the cluster's.
+    ...(pool.ipv6Prefix && pool.platform !== "local" ? [`--ipv6-prefix=${pool.ipv6Prefix}`] : []),
     ...(movable === true ? ["--movable"] : []),
   ];
 }
