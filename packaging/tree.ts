@@ -72,22 +72,31 @@ function commandFiles(target: Architecture): readonly string[] {
 
 /**
  * Copies everything into `folder`, which must be empty or absent: directories 0755, executables 0755, the rest 0644.
- * Throws when `make build` has not run, or when a file needs newer libraries than the oldest system we promise has.
+ * Throws when `make build` has not run.
  */
-export function layOutFolder(folder: string, target = AMD64): void {
+export function copyBuild(folder: string, target = AMD64): void {
   for (const [name, source] of sources(target)) {
     if (!existsSync(source)) throw new Error(`${source} is missing; run make build`);
     put(join(folder, name), readFileSync(source), EXECUTABLES.has(name) ? 0o755 : 0o644);
   }
-  if (!isElf(readFileSync(join(folder, "cocoon-ipam")))) {
-    throw new Error("dist/cocoon-ipam is not the native plugin; make build says why");
-  }
+  const isNative = hasNativePlugin(folder);
   put(
     join(folder, "share/doc/cocoon-net/copyright"),
-    Buffer.from(copyrightText(ROOT, bundledPackages(ROOT))),
+    Buffer.from(copyrightText(ROOT, bundledPackages(ROOT), isNative)),
     0o644,
   );
   writeFileList(folder, "package");
+}
+
+const hasNativePlugin = (folder: string): boolean =>
+  isElf(readFileSync(join(folder, "cocoon-ipam")));
+
+/** `copyBuild` for a release. Throws without the native plugin, or when a file needs newer libraries than the oldest system we promise has. */
+export function layOutFolder(folder: string, target = AMD64): void {
+  copyBuild(folder, target);
+  if (!hasNativePlugin(folder)) {
+    throw new Error("dist/cocoon-ipam is not the native plugin; make build says why");
+  }
   const refused = foldersElves(folder).flatMap(([file, needs]) =>
     tooNew(needs).map((need) => `${file} needs ${need}`),
   );

@@ -34,9 +34,8 @@ function readSources(): Source[] {
 }
 
 function declaredPackages(): Set<string> {
-  const { dependencies, devDependencies }: { dependencies: object; devDependencies: object } =
-    JSON.parse(textOf("package.json"));
-  return new Set([...Object.keys(dependencies), ...Object.keys(devDependencies)]);
+  const { devDependencies }: { devDependencies: object } = JSON.parse(textOf("package.json"));
+  return new Set(Object.keys(devDependencies));
 }
 
 describe("the house", () => {

@@ -6,7 +6,7 @@ import { basename, dirname } from "node:path";
 import { Command } from "commander";
 import type { Context } from "#cli/context.ts";
 import { type Action, performActions } from "#cli/install/actions.ts";
-import { buildsIn, homeOf } from "#cli/install/builds.ts";
+import { buildsIn, homeOf, npmHomeOf } from "#cli/install/builds.ts";
 import { DISABLED, dependentNetworks, disableNetwork } from "#cli/install/networks.ts";
 import { confFolders, containerConfFolder } from "#conflist/plugin-folders.ts";
 import { SYSTEMD_RUNS } from "#cli/install/units.ts";
@@ -30,7 +30,9 @@ export function uninstallCommand(context: Context): Command {
     );
   return command.action(async () => {
     const config = await context.config(command);
-    const home = homeOf(dirname(process.argv[1] ?? "."));
+    const folder = dirname(process.argv[1] ?? ".");
+    const npmHome = npmHomeOf(folder);
+    const home = npmHome ?? homeOf(folder);
     if (!existsSync(installedList(home)))
       throw new BrokerError("invalid-config", `nothing is installed from ${home}`, {
         hint: "run the installed command: cocoon-net uninstall",
@@ -38,7 +40,8 @@ export function uninstallCommand(context: Context): Command {
     const files = await readInstalled(home);
     const commands = files.filter(({ path }) => /(?<!\/completions)\/cocoon-net$/.test(path));
     // The Go version or another installation has replaced the command. The services and networks are its own now.
-    const replaced = commands.length > 0 && commands.every(({ unchanged }) => !unchanged);
+    const replaced =
+      npmHome === undefined && commands.length > 0 && commands.every(({ unchanged }) => !unchanged);
     const actions = [
       ...(replaced
         ? files.map(({ path }) => keep(path, "another installation has replaced this one"))

@@ -25,6 +25,10 @@ export interface Build {
 export const homeOf = (folder: string): string =>
   BUILD_NAME.test(basename(folder)) ? dirname(folder) : folder;
 
+/** For a program that npm has installed, the home beside its node_modules. */
+export const npmHomeOf = (folder: string): string | undefined =>
+  /^(.*)\/node_modules\/cocoon-net\/dist\/npm$/.exec(folder)?.[1]?.concat("/cocoon-net");
+
 export const buildsIn = (home: string): readonly string[] =>
   readdirSync(home)
     .filter((name) => BUILD_NAME.test(name))

@@ -1,12 +1,12 @@
 // Plans an installation: what goes where, and what would keep the service from using it.
 
-import { existsSync, globSync, lstatSync, statSync } from "node:fs";
+import { existsSync, globSync, lstatSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { type Config, DEFAULT_CONFIG_FILE } from "#config/load.ts";
 import { settings } from "#config/schema.ts";
 import { installFolders } from "#conflist/cocoon-plugins.ts";
 import { containerConfFolder } from "#conflist/plugin-folders.ts";
-import { type Build, copyOf, planBuild } from "./builds.ts";
+import { type Build, copyOf, npmHomeOf, planBuild } from "./builds.ts";
 import type { Copy, Item } from "./items.ts";
 import { BROKER_UNIT, SERVER_UNIT, adaptUnit } from "./units.ts";
 
@@ -33,9 +33,14 @@ const LIBVIRT_HOOK = "libexec/cocoon-net-libvirt-hook";
 export async function planInstall(options: InstallOptions, config: Config): Promise<InstallPlan> {
   const from = resolve(options.from);
   const prefix = resolve(options.binDir, "..");
-  const command = resolve(options.binDir, "cocoon-net");
+  const link = resolve(options.binDir, "cocoon-net");
   const launcher = copyOf(join(from, "cocoon-net"), "cocoon-net");
   const build = planBuild(from, resolve(options.libDir ?? join(prefix, "lib/cocoon-net")));
+  const target = join(build.folder, launcher.to);
+  // npm refuses to upgrade a package whose link was replaced. The units then name the copy, which npm does not change.
+  const isNpmLink =
+    npmHomeOf(from) !== undefined && existsSync(link) && realpathSync(link) === launcher.from;
+  const command = isNpmLink ? target : link;
   const unitPath = (name: string): string => resolve(options.unitDir, `${name}.service`);
   const serves = options.serve === true || existsSync(unitPath(SERVER_UNIT));
   const units = serves ? [BROKER_UNIT, SERVER_UNIT] : [BROKER_UNIT];
@@ -48,7 +53,7 @@ export async function planInstall(options: InstallOptions, config: Config): Prom
   const items: Item[] = [
     { kind: "folder", to: config.stateDir, mode: 0o700 },
     { kind: "folder", to: dirname(config.configFile), mode: 0o755 },
-    { kind: "link", from: join(build.folder, launcher.to), to: command },
+    ...(isNpmLink ? [] : [{ kind: "link", from: target, to: link } as const]),
     ...(await planPlugins(from, config, build.folder)),
     ...units.map((name) =>
       edited(copyOf(packagedFile(from, `${name}.service`), unitPath(name)), (text) =>

@@ -7,10 +7,9 @@ import { describe, expect, test } from "vitest";
 const ROOT = resolve(import.meta.dirname, "../..");
 const page = readFileSync(resolve(ROOT, "docs/dependencies.md"), "utf8");
 const manifest = JSON.parse(readFileSync(resolve(ROOT, "package.json"), "utf8")) as {
-  dependencies: Record<string, string>;
   devDependencies: Record<string, string>;
 };
-const pinned = Object.entries({ ...manifest.dependencies, ...manifest.devDependencies });
+const pinned = Object.entries(manifest.devDependencies);
 
 describe("docs/dependencies.md", () => {
   test.each(pinned)("tells of %s %s", (name, version) => {

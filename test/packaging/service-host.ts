@@ -37,6 +37,8 @@ echo made
 exec sleep infinity`;
 
 export type ServiceHost = AsyncDisposable & {
+  /** The words that run a command on it. */
+  readonly enter: readonly string[];
   /** Runs a command on it, unconfined; throws unless the exit code is 0. */
   exec(argv: readonly string[]): Promise<string>;
   attempt(argv: readonly string[], input?: string, env?: Record<string, string>): Promise<Output>;
@@ -56,8 +58,16 @@ export async function serviceHost(
   namespace: NetworkNamespace,
   folder: string,
 ): Promise<ServiceHost> {
-  await mkdir(join(folder, "systemd"));
   layOutFolder(join(folder, "package"));
+  const host = await emptyHost(namespace, folder);
+  await host.exec(["/usr/lib/cocoon-net/cocoon-net", "install"]);
+  return host;
+}
+
+/** The same machine before any installation. */
+export async function emptyHost(namespace: NetworkNamespace, folder: string): Promise<ServiceHost> {
+  await mkdir(join(folder, "systemd"));
+  await mkdir(join(folder, "package"), { recursive: true });
   const holder = namespace.spawn(
     ["unshare", "--mount", "--propagation", "private", "sh", "-c", MAKE_HOST, "sh", folder],
     {},
@@ -68,7 +78,8 @@ export async function serviceHost(
   if (holder.exit() !== undefined) throw new Error(`no machine: ${holder.stderr()}`);
   const enter = ["nsenter", "--target", String(holder.pid), "--mount", "--net", "--"];
   const outside = (path: string): string => `/proc/${holder.pid}/root${path}`;
-  const host: ServiceHost = {
+  return {
+    enter,
     exec: (argv) => run([...enter, ...argv]),
     attempt: (argv, input = "", env = {}) => attempt([...enter, ...argv], { input, env }),
     spawn: (argv) => start([...enter, ...argv]),
@@ -81,8 +92,6 @@ export async function serviceHost(
       await holder[Symbol.asyncDispose]();
     },
   };
-  await host.exec(["/usr/lib/cocoon-net/cocoon-net", "install"]);
-  return host;
 }
 
 /** The command as systemd would start it: confined, with the environment of a service. */
