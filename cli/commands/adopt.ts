@@ -105,7 +105,8 @@ export function adoptCommand(context: Context): Command {
     context.terminal.err(
       `done: ${config.poolFile} ${steps.some(({ action }) => action === "write") ? "is written" : "is as it was"}\n`,
     );
-    context.terminal.err(NEXT_AFTER_POOL);
+    // A running broker may need a restart for a changed pool.
+    if (existing !== undefined && changes.length > 0) context.terminal.err(NEXT_AFTER_POOL);
   });
 }
 

@@ -116,6 +116,6 @@ function nextSteps(units: readonly string[], hasPool: boolean): string {
     ready === "" ? "" : `next: systemctl enable ${ready} && systemctl restart ${ready}\n`,
     hasPool
       ? ""
-      : "next: cocoon-net adopt --platform local --subnet <cidr> --manage-iptables (on GKE or Volcengine: cocoon-net init --subnet <cidr>)\n",
+      : "next: cocoon-net adopt --platform local --subnet <cidr> --manage-iptables (on GKE or Volcengine: cocoon-net init --subnet <cidr>), then systemctl enable --now cocoon-net\n",
   ].join("");
 }
