@@ -20,7 +20,7 @@ esac
 # The options of the user's npm command must not apply to the build's own packages.
 unset npm_config_global npm_config_location npm_config_dry_run npm_config_package_lock npm_config_package_lock_only
 unset npm_config_omit npm_config_production NODE_ENV
-# The output of `npm pack` is the archive's name alone.
+# Scripts read the output of `npm pack`.
 exec >&2
 test/setup/npm.sh
 node_modules/.bin/node build.ts

@@ -49,10 +49,13 @@ afterAll(() => undo.disposeAsync());
 async function pack() {
   const cwd = join(work, "clone");
   await run(["git", "clone", "-q", url, cwd]);
+  // The git URL's tests compile QuickJS.
+  const compiled = "node_modules/.cache/cocoon-net";
+  await cp(join(CHECKOUT, compiled), join(cwd, compiled), { recursive: true });
   const words = ["npm", "pack", "--pack-destination", work];
-  const name = await run([...user, ...words], { cwd, ...LIMIT });
+  const output = await run([...user, ...words], { cwd, ...LIMIT });
   await rm(cwd, { recursive: true });
-  return join(work, name.trim());
+  return join(work, output.trim().split("\n").at(-1) ?? "");
 }
 
 async function newHost() {
