@@ -2,6 +2,7 @@
 
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { openGkeWorld } from "#test/cloud-e2e/gke-world.ts";
 import { client } from "#test/kit/client-packet.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
 import { addNode, openSite } from "./site.ts";
@@ -12,11 +13,6 @@ export const NOT_PIPED = {
   "cloud-worker": "is read only by the broker of the same build",
   daemon: "logs to standard error",
   serve: "logs to standard error",
-  init: "prints a plan in sentences; its JSON is listed",
-  install: "prints a plan in sentences",
-  uninstall: "prints a plan in sentences",
-  takeover: "prints a plan in sentences",
-  "cluster import": "prints a plan in sentences",
 };
 
 /** Values that differ between runs, each with the word that stands for it. */
@@ -78,6 +74,15 @@ const firstWords: Form = (text) =>
   linesOf(text)
     .slice(0, 1)
     .map((line) => `starts with ${shapeOf(line).split(/[\s,]/)[0]}`);
+/** A plan numbers its steps. Each begins with its verb. */
+const steps: Form = (text) =>
+  linesOf(text).flatMap(
+    (line) =>
+      /^\d+\. (\w+) /
+        .exec(line)
+        ?.slice(1)
+        .map((verb) => `step N. ${verb}`) ?? [],
+  );
 /** Sentences may be reworded. They stay on their stream. */
 const sentences: Form = () => ["prints sentences"];
 
@@ -103,6 +108,7 @@ export async function pipedSurface(build: string): Promise<readonly string[]> {
 
   await record(sentences, "cluster init", "--parent 10.94.0.0/16");
   await record(sentences, "adopt", "--subnet 10.94.0.0/24 --manage-iptables");
+  await record(table, "cluster import", join(node.paths.state, "pool.json"));
   await other.cocoonNet("adopt", "--subnet", "10.94.1.0/24");
   const [{ broker, vms }, second] = await Promise.all([node.startBroker(), other.startBroker()]);
   await node.addPod("web");
@@ -192,9 +198,22 @@ export async function pipedSurface(build: string): Promise<readonly string[]> {
   await record(firstLine, "leases --forget", `${await vms.boot(client(2))} --force`);
   await second.broker.stop();
   await record(sentences, "node forget --dry-run", `${other.name} --confirm-powered-off`);
+  const spare = await addNode(site, 3, build);
+  await record(steps, "takeover --dry-run", `${other.name} --confirm-powered-off`, spare);
+  const [bin, config] = [file("local/bin"), `--config ${file("config.yaml")}`];
+  await writeFile(file("config.yaml"), "");
+  await record(steps, "install", `--bin-dir ${bin} --unit-dir ${file("units")} ${config}`, spare);
+  const tryCocoonNet = (...parameters: string[]) =>
+    spare.namespace.attempt([join(bin, "cocoon-net"), ...parameters], { env: spare.env });
+  await record(steps, "uninstall --dry-run", config, { ...spare, tryCocoonNet });
   await node.cocoonNet("backup", file("backup"));
   await broker.stop();
   await record(sentences, "restore --dry-run", file("backup"));
   await record(sentences, "teardown --dry-run");
+
+  await using world = await openGkeWorld();
+  const init = [join(build, "cocoon-net"), ...world.init, "--dry-run"];
+  const plan = await world.node.namespace.exec(init, { env: world.node.env });
+  entries.push(...steps(plan).map((shape) => `piped init --dry-run > ${shape}`));
   return entries;
 }
