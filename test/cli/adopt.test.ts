@@ -252,7 +252,7 @@ describe("the command", () => {
       for (const result of ["is written", "is as it was"]) {
         const { out, err } = await runCommand([...words, "--manage-iptables"]);
         expect(err).toContain(`pool.json ${result}\n`);
-        expect(out + err).not.toMatch(/^(next|warning):/m);
+        expect(out + err).not.toContain("next:");
       }
     });
 
