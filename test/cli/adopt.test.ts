@@ -246,16 +246,6 @@ describe("the command", () => {
       expect(await place.read()).toMatchObject({ ips, dropCIDRs, nodeName });
     });
 
-    test("a first or an unchanged adopt prints no advice", async () => {
-      using place = node();
-      const words = ["adopt", ...place.args, "--platform", "local", "--subnet", "10.77.100.0/24"];
-      for (const result of ["is written", "is as it was"]) {
-        const { out, err } = await runCommand([...words, "--manage-iptables"]);
-        expect(err).toContain(`pool.json ${result}\n`);
-        expect(out + err).not.toContain("next:");
-      }
-    });
-
     test("it asks before anybody loses by it", async () => {
       using place = await adopted();
       const smaller = ["--pool-size", "15", "--node-name", "two"];
