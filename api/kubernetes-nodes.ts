@@ -20,9 +20,11 @@ export interface KubernetesNode {
   readonly name: string;
   /** Its IPv4 podCIDR. */
   readonly podCidr: Prefix | undefined;
-  readonly hasIpv6Range: boolean;
+  readonly ipv6PodCidr: Prefix | undefined;
   /** Its first IPv4 InternalIP. */
   readonly address: Ip | undefined;
+  /** Its first IPv6 InternalIP. */
+  readonly ipv6Address: Ip | undefined;
   readonly maxPods: number | undefined;
   /** The text of {@link SUBNET_ANNOTATION}. */
   readonly annotatedSubnet: string | undefined;
@@ -77,6 +79,9 @@ function nodeOf({ metadata, spec, status }: z.infer<typeof nodeSchema>): Kuberne
   const ranges = (spec?.podCIDRs ?? [spec?.podCIDR ?? ""]).flatMap(
     (cidr) => parsePrefix(cidr) ?? [],
   );
+  const addresses = (status?.addresses ?? []).flatMap(({ type, address }) =>
+    type === "InternalIP" ? (parseIp(address ?? "") ?? []) : [],
+  );
   // A quantity of 1000 is written "1k".
   const pods = Number(status?.capacity?.pods?.replace(/k$/, "000"));
   const isVirtual = metadata.labels?.type === "virtual-kubelet";
@@ -86,12 +91,9 @@ function nodeOf({ metadata, spec, status }: z.infer<typeof nodeSchema>): Kuberne
   return {
     name: metadata.name,
     podCidr: ranges.find(({ family }) => family === 4),
-    hasIpv6Range: ranges.some(({ family }) => family === 6),
-    address: status?.addresses
-      ?.flatMap(({ type, address }) =>
-        type === "InternalIP" ? (parseIp(address ?? "") ?? []) : [],
-      )
-      .find((ip) => ipFamily(ip) === 4),
+    ipv6PodCidr: ranges.find(({ family }) => family === 6),
+    address: addresses.find((ip) => ipFamily(ip) === 4),
+    ipv6Address: addresses.find((ip) => ipFamily(ip) === 6),
     maxPods: Number.isInteger(pods) ? pods : undefined,
     annotatedSubnet: metadata.annotations?.[SUBNET_ANNOTATION]?.trim() || undefined,
     agent: isVirtual

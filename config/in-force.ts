@@ -132,6 +132,7 @@ const NEEDS: Partial<Record<SettingName, SettingName>> = {
   clusterNames: "store",
   bootGate: "kubernetes",
   rangeCheck: "kubernetes",
+  kubernetesIpv6: "kubernetes",
   webTlsCert: "webAddr",
   webTlsKey: "webAddr",
   webTokenFile: "webAddr",
@@ -179,6 +180,10 @@ function obstacleTo(
         config.store === undefined
         ? "the node has no IPv6 prefix"
         : undefined;
+    case "kubernetesIpv6":
+      return config.store === undefined && !isCloud(pool.platform)
+        ? undefined
+        : "this node's subnet does not come from a podCIDR";
     case "movable":
       return movesAddresses ? undefined : `platform ${pool.platform} does not use it`;
     case "follow":

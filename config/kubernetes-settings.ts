@@ -14,6 +14,11 @@ export const kubernetesSettings = {
       "With --kubernetes, take a podCIDR only when no other machine on the link still has its gateway address.",
     usedBy: ["daemon"],
   }),
+  kubernetesIpv6: setting("switch", "kubernetes-ipv6", z.optional(z.boolean()), {
+    fallback: "true, except on a node that was set up before 0.3.0",
+    meaning: "With --kubernetes, pods and VMs also get an address of the Node's IPv6 podCIDR.",
+    usedBy: ["daemon"],
+  }),
   bootGate: setting("switch", "boot-gate", z._default(z.boolean(), true), {
     meaning:
       "With --kubernetes, keep a rebooted node NotReady until the broker serves. Nodes with Cocoon get no gate.",

@@ -12,6 +12,8 @@ const schema = z.object({
   confirmedInBoot: z.optional(z.string()),
   /** The Node was gone, or had another range, when the API server last answered. */
   lost: z.optional(z.boolean()),
+  /** The node was set up by a release that serves IPv6 podCIDRs. */
+  takesIpv6: z.optional(z.boolean()),
 });
 export type NodeRecord = z.infer<typeof schema>;
 

@@ -7,7 +7,6 @@ import type { Ip, Mac } from "#core/address/address.ts";
 import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
 import type { PeerList } from "#core/cluster/peer-routes.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
-import { kubeletWarnings } from "#core/kubelet-warnings.ts";
 import { problemOf } from "#core/problems/table.ts";
 import { MINUTE, SECOND } from "#core/time.ts";
 import { type Facts, type Verdict, verdictOn } from "#core/holdings/verdict.ts";
@@ -16,6 +15,7 @@ import { createKeeper } from "#broker/keeper.ts";
 import { type Task, runTasks } from "#broker/task.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
+import { type Ipv6Options, followIpv6 } from "./follow-ipv6.ts";
 import { type LostSubnet, lostSubnet, peersOf } from "./judge-nodes.ts";
 import { type RangeFacts, judgeRange } from "./judge-range.ts";
 import { createNodeFeed } from "./node-feed.ts";
@@ -27,6 +27,7 @@ export interface FollowOptions {
   readonly stateDir: string;
   readonly bootId: string;
   readonly pool: () => { readonly size: number; readonly leased: number };
+  readonly ipv6: Ipv6Options;
   readonly setPeers: (peers: PeerList) => void;
   /** Asks the link of the Node's address for another machine that has the subnet's gateway. */
   readonly findHolder: (from: Ip | undefined) => Promise<Mac | undefined>;
@@ -65,6 +66,7 @@ export async function followNodes(
   let record = await readNodeRecord(stateDir);
   /** The pool came from a podCIDR. Only such a pool is replaced without an operator. */
   const isRecorded = (): boolean => record?.subnet === subnet;
+  const takesIpv6 = isRecorded() && record?.takesIpv6 === true;
   let list: NodeList | undefined;
   let failure = "";
   let facts: RangeFacts = {
@@ -101,12 +103,14 @@ export async function followNodes(
       };
     learn({ lost, isConnected: true });
     keeper.touch();
+    ipv6.touch();
   }
 
   async function persist(): Promise<void> {
     if (!isRecorded() && !facts.wasConfirmed) return;
     const next: NodeRecord = {
       subnet,
+      ...(takesIpv6 && { takesIpv6 }),
       ...(facts.wasConfirmed && { confirmedInBoot: bootId }),
       ...(facts.lost !== undefined && facts.lost.isDisputed !== true && { lost: true }),
     };
@@ -120,7 +124,7 @@ export async function followNodes(
     settle: 20,
     async look() {
       if (list === undefined) return undefined;
-      options.setPeers(peersOf(list.nodes, name));
+      options.setPeers(peersOf(list.nodes, name, ipv6.isOn));
       const isSaved = await persist().then(
         () => (health.clear("kubernetes.json"), true),
         (thrown: unknown) => (health.warn("kubernetes.json", toBrokerError(thrown).message), false),
@@ -150,6 +154,12 @@ export async function followNodes(
     recovered: () => health.clear("kubernetes-range"),
   });
 
+  const ipv6 = followIpv6(options.ipv6, {
+    own: () => (facts.lost === undefined ? list?.nodes.get(name) : undefined),
+    isOnByDefault: takesIpv6,
+    health,
+  });
+
   const feed = createNodeFeed({
     access,
     changed: nodesChanged,
@@ -174,9 +184,8 @@ export async function followNodes(
       }),
   );
   health.warn("kubelet", () => {
-    const own = list?.nodes.get(name);
-    const kubelet = { maxPods: own?.maxPods, isDualStack: own?.hasIpv6Range === true };
-    return kubeletWarnings(kubelet, options.pool().size);
+    const [maxPods, poolSize] = [list?.nodes.get(name)?.maxPods ?? 0, options.pool().size];
+    return maxPods > poolSize ? problemOf("kubelet/max-pods", { maxPods, poolSize }) : undefined;
   });
   health.warn("network-unavailable", () => {
     const reason = list?.nodes.get(name)?.networkUnavailable;
@@ -187,11 +196,12 @@ export async function followNodes(
   if (fault !== undefined) {
     await feed.begin(starting);
     await prober.begin(starting);
+    await ipv6.begin(starting);
   }
   return {
     name: "kubernetes",
     facts: () => ({ range: fault }),
-    run: (signal) => runTasks([keeper, prober, feed], signal),
+    run: (signal) => runTasks([keeper, prober, ipv6, feed], signal),
   };
 }
 

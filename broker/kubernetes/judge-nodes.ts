@@ -48,7 +48,7 @@ export function lostSubnet(nodes: Nodes, name: string, subnet: Prefix): LostSubn
 }
 
 /** No Node names the cluster's whole range, so the ranges are the podCIDRs, merged. */
-export function peersOf(nodes: Nodes, own: string): PeerList {
+export function peersOf(nodes: Nodes, own: string, withIpv6 = false): PeerList {
   const all = [...nodes.values()];
   const hosts = all.filter(({ name, agent }) => name === own || agent === "kubelet");
   const hostAddresses = new Set(hosts.flatMap(({ address }) => address ?? []));
@@ -56,14 +56,20 @@ export function peersOf(nodes: Nodes, own: string): PeerList {
   const isVirtual = ({ agent, address }: KubernetesNode): boolean =>
     agent === "virtual-kubelet" ||
     (agent === "unknown" && address !== undefined && hostAddresses.has(address));
+  const blocksOf = ({ podCidr, ipv6PodCidr }: KubernetesNode): readonly Prefix[] =>
+    [podCidr, withIpv6 ? ipv6PodCidr : undefined].filter((block) => block !== undefined);
   return {
     // Each range becomes a firewall rule.
-    ranges: coverOf(all.flatMap(({ podCidr }) => podCidr ?? [])),
+    ranges: coverOf(all.flatMap(blocksOf)),
     self: nodes.get(own)?.address,
     peers: all
       .filter((node) => node.name !== own && !isVirtual(node))
-      .flatMap(({ name, address, podCidr }) =>
-        podCidr === undefined ? [] : [{ node: name, address, blocks: [podCidr] }],
-      ),
+      .map((node) => ({
+        node: node.name,
+        address: node.address,
+        ...(withIpv6 && node.ipv6Address !== undefined && { ipv6Address: node.ipv6Address }),
+        blocks: blocksOf(node),
+      }))
+      .filter(({ blocks }) => blocks.length > 0),
   };
 }

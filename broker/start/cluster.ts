@@ -32,7 +32,7 @@ export async function wireCluster(
   const isLocal = !isCloud(recorded.platform);
   if (store === undefined && config.kubernetes && isLocal) {
     const { wireKubernetes } = await import("./kubernetes.ts");
-    return { tasks: [await wireKubernetes(host, peerRoutes)] };
+    return { tasks: [await wireKubernetes(host, peerRoutes, owner)] };
   }
   if (store === undefined || !isLocal) peerRoutes.set(undefined);
   if (store === undefined) return { tasks: [] };

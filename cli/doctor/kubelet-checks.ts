@@ -5,18 +5,24 @@ import { join } from "node:path";
 import { containerChain } from "#conflist/conflist.ts";
 import { readRuntimeFolders } from "#conflist/runtime-config.ts";
 import { guestAddresses, parsePrefix } from "#core/address/prefix.ts";
-import { type KubeletFacts, kubeletWarnings } from "#core/kubelet-warnings.ts";
 import { type Finding, asFinding, findingOf } from "#core/problems/finding.ts";
+import { problemOf } from "#core/problems/table.ts";
 import type { Config } from "#config/load.ts";
 import { hostRoot, isInImage } from "#state/image.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 
-type Pool = Pick<PoolFile, "platform" | "subnet" | "blocks"> & Partial<Pick<PoolFile, "ips">>;
+type Pool = Pick<PoolFile, "platform" | "subnet" | "blocks"> &
+  Partial<Pick<PoolFile, "ips" | "ipv6Prefix">>;
+
+interface KubeletFacts {
+  readonly maxPods: number;
+  readonly isDualStack: boolean;
+}
 
 const DEFAULT_MAX_PODS = 110;
 
 export async function checkKubelet(
-  config: Pick<Config, "cniBinDir" | "kubernetes" | "store" | "vmsOnly">,
+  config: Pick<Config, "cniBinDir" | "ipv6Prefix" | "kubernetes" | "store" | "vmsOnly">,
   pool: Pool | undefined,
   { root = hostRoot(), processes = "/proc" } = {},
 ): Promise<readonly Finding[]> {
@@ -30,9 +36,12 @@ export async function checkKubelet(
     );
   // A broker that follows the Nodes reports these itself.
   const isReported = config.kubernetes && config.store === undefined && pool?.platform === "local";
-  if (kubelet !== undefined && pool !== undefined && !isReported)
-    for (const report of kubeletWarnings(kubelet, sizeOf(pool)))
-      findings.push(asFinding("kubelet", report));
+  if (kubelet === undefined || pool === undefined || isReported) return findings;
+  const [{ maxPods }, poolSize] = [kubelet, sizeOf(pool)];
+  if (maxPods > poolSize)
+    findings.push(asFinding("kubelet", problemOf("kubelet/max-pods", { maxPods, poolSize })));
+  if (kubelet.isDualStack && parsePrefix(pool.ipv6Prefix ?? config.ipv6Prefix ?? "") === undefined)
+    findings.push(asFinding("kubelet", problemOf("kubelet/dual-stack")));
   return findings;
 }
 

@@ -67,7 +67,7 @@ export async function prepareNode(context: Context, config: Config): Promise<voi
     if (pool !== undefined && !(await leaveOldRange(pool))) return;
     const subnet = await waitForSubnet(podCidrOf);
     await run("adopt", ["--platform=local", "--manage-iptables", `--subnet=${subnet}`]);
-    return writeNodeRecord(config.stateDir, { subnet });
+    return writeNodeRecord(config.stateDir, { subnet, takesIpv6: true });
   }
   // A node that has its addresses starts without the cloud and the API server.
   if (pool !== undefined && provisioningOf(pool)?.state !== "provisioning") return;

@@ -28,6 +28,17 @@ export const KUBERNETES_PROBLEMS = {
   "kubelet/dual-stack": {
     what: "Pods get IPv4 only",
     why: "the node is dual-stack, and its pool has no IPv6 range",
-    advice: "give Services of these pods ipFamilies: [IPv4]",
+    advice: "set ipv6-prefix, or give Services of these pods ipFamilies: [IPv4]",
+  },
+  "kubernetes-ipv6/off": {
+    what: "Pods get IPv4 only",
+    why: "the Node has the IPv6 podCIDR {range}, and an upgrade does not turn IPv6 on",
+    advice:
+      "set kubernetes-ipv6 to true or false in the ConfigMap cocoon-net, and restart the DaemonSet (docs/kubernetes.md)",
+  },
+  "ipv6-podcidr": {
+    severity: "problem",
+    what: "Pods and VMs get no address of the Node's IPv6 podCIDR",
+    advice: "{hint}",
   },
 } as const satisfies Rows;

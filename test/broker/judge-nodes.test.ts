@@ -13,7 +13,8 @@ const nodes = (ranges: Record<string, string>) =>
       {
         name,
         podCidr: parsePrefix(range),
-        hasIpv6Range: false,
+        ipv6PodCidr: undefined,
+        ipv6Address: undefined,
         address: ip("192.0.2.9"),
         agent: "kubelet" as const,
         networkUnavailable: undefined,
