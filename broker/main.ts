@@ -20,7 +20,10 @@ export async function runDaemon(
 ): Promise<void> {
   const controller = new AbortController();
   const { signal } = controller;
-  const stop = () => controller.abort(stopping());
+  /** It needs every task, so it comes before they end. */
+  let handOverDeparted: (() => Promise<void>) | undefined;
+  const abort = () => controller.abort(stopping());
+  const stop = () => void (handOverDeparted?.().then(abort, abort) ?? abort());
   process.once("SIGTERM", stop).once("SIGINT", stop);
   const started = Promise.withResolvers<Host>();
   const reload = ({ served }: Host) =>
@@ -36,6 +39,7 @@ export async function runDaemon(
     signal.throwIfAborted();
     const node = await setUp(host);
     opened.defer(() => handOver(host));
+    handOverDeparted = node.cluster.membership?.moving.handOverDeparted;
     started.resolve(host);
     signal.removeEventListener("abort", leaveSoon);
     await serve(host, node);

@@ -1,5 +1,6 @@
 // A node that is gone for good: its blocks and addresses become free for others. Whoever asks for it knows that the machine is off.
 
+import type { Ip } from "#core/address/address.ts";
 import {
   type Prefix,
   formatPrefix,
@@ -19,6 +20,8 @@ import { readAddress, readNode, readTombstone } from "./records.ts";
 import { readBlocks } from "./registration.ts";
 import type { NodeMachine } from "#cluster/reclaim/cloud-hands.ts";
 import { readSaga } from "#cluster/reclaim/saga-record.ts";
+import { findOrphans, orphanChanges } from "#cluster/moves/keep-vms.ts";
+import type { Orphan } from "#cluster/moves/orphans.ts";
 import { ownerOf } from "#cluster/moves/move-record.ts";
 import { type KnownMove, readMoves } from "#cluster/moves/read-moves.ts";
 import { MAX_RESERVED, readReserved } from "#cluster/moves/reserved-names.ts";
@@ -40,6 +43,8 @@ export interface Leaving {
   readonly blocks: readonly Prefix[];
   /** They go home, each to the node of its subnet. */
   readonly strays: readonly Stray[];
+  /** Its VMs, which keep their addresses. Undefined where addresses cannot move. */
+  readonly orphans: ReadonlyMap<Ip, Orphan> | undefined;
   /** How many of its own addresses the store has. */
   readonly addresses: number;
   /** The entries of its moves, addresses and blocks, and of how far its way back was, in this order. */
@@ -116,16 +121,18 @@ export async function planForgetting(
       return ip !== undefined && !moved.has(ip) && within.some((block) => containsIp(block, ip));
     },
   );
+  const orphans = await findOrphans(central, { node, epoch });
   return {
     node,
     epoch,
     blocks,
     strays,
+    orphans,
     addresses: addresses.length,
     deleted: [
       ...ended.map(({ entry: { key, revision } }) => ({ key, revision })),
       ...addresses,
-      ...reserved,
+      ...(orphans === undefined ? reserved : []),
       ...own.map(({ prefix, revision }) => ({ key: keys.block(prefix), revision })),
       ...(isBegun ? [{ key: begun.key, revision: begun.revision }] : []),
     ],
@@ -168,6 +175,9 @@ export async function forgetNode(
     { key: keys.sessions(node), is: "absent" },
     { key: keys.nodes(node), is: record?.revision ?? "absent" },
   ] as const;
+  // They count only once the node is over.
+  for (const changes of orphanChanges(central, leaving.orphans))
+    await make([unchanged, ...(isCurrent ? silent : [])], changes);
   await make(
     [unchanged, ...(isCurrent ? silent : [])],
     [

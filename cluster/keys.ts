@@ -71,6 +71,8 @@ export class Keys {
   readonly departures = (node = ""): string => `${this.root}/guards/departures/${node}`;
   /** A reservation by name that belongs to the cluster. */
   readonly reserved = (name = ""): string => `${this.root}/guards/reserved/${name}`;
+  /** A dead node's VM. No reserved name has a slash, and the role of a node can write here. */
+  readonly orphans = (ip: Ip | "" = ""): string => this.reserved(`~/${ip}`);
   /** A part of what a replacement needs of the node. */
   readonly setup = (node: string, part: number): string =>
     `${this.root}/guards/setups/${node}/${part}`;

@@ -17,6 +17,7 @@ import { BrokerError } from "#core/errors.ts";
 import { admissionError, noCluster } from "./admission-error.ts";
 import { claimedByOthers } from "./claimed-blocks.ts";
 import { type Keys, parseBlock } from "./keys.ts";
+import { orphanedPrefixes } from "#cluster/moves/orphans.ts";
 import { keepPoolsOffBlocks } from "./pools-apart.ts";
 import { predecessorsAfter } from "./predecessors.ts";
 import { readNamed } from "./read-all.ts";
@@ -250,7 +251,10 @@ async function look(store: Store, keys: Keys, { node, serves }: Applicant): Prom
   return {
     config: settings,
     view: {
-      ranges: settings,
+      ranges: {
+        ...settings,
+        spared: serves === true ? [] : await orphanedPrefixes({ store, keys }),
+      },
       blocks: serves === true ? blocks : [...blocks, ...(await claimedByOthers(store, keys, node))],
       living,
       holder: understood(keys, hold, readSession),

@@ -10,6 +10,8 @@ import { cloneProof, readMachine, readMachineUuid } from "./machine-file.ts";
 export const MEMBER_FILE = "member.json";
 /** The other nodes and their blocks, for the routes to them. */
 export const PEERS_FILE = "peers.json";
+/** The VMs that run or have just left. */
+export const RECENT_VMS_FILE = "recent-vms.json";
 
 const MAX_BYTES = 4_096;
 

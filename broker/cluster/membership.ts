@@ -37,6 +37,8 @@ export interface MembershipOptions extends LoopOptions {
   readonly peers?: PeerFeedOptions | undefined;
   /** False in a cloud, where a recreated instance takes its name at once. */
   readonly holdsName?: boolean;
+  /** The setting `follow`. */
+  readonly follows?: boolean;
 }
 
 /** What the node is in its cluster now, or why it is no member. */
@@ -68,6 +70,7 @@ export function createMembership(options: MembershipOptions): Membership {
   };
   const features: Feature[] = ["checked-moves", "vm-records"];
   if (options.peers !== undefined) features.push("routed-moves");
+  if (options.follows === false) features.push("no-follow");
   const reconciler = new MemberReconciler({ ...options, features, trouble }, () =>
     loops?.reconcileSoon(),
   );

@@ -47,6 +47,8 @@ export interface SelfFence {
   restored(isRestored: boolean): Promise<void>;
   /** These addresses may have left since the state folder was written. They get no new holder until `restored(false)`. */
   doubt(addresses: readonly Prefix[]): void;
+  /** Another node has these addresses too. They get no new holder. */
+  contest(addresses: readonly Prefix[]): void;
   /** An operator empties the node, or does not any more. */
   drain(isDrained: boolean): Promise<void>;
   /** Stops after so many seconds without the store, 0: never. Where the two differ the earlier one holds until {@link settled}. */
@@ -76,9 +78,10 @@ export async function openSelfFence(options: SelfFenceOptions): Promise<SelfFenc
       ? undefined
       : { code: why === oldSessionText(node) ? "old-session" : "conflict", why };
   let doubted: readonly Prefix[] = [];
+  let contested: readonly Prefix[] = [];
   let withheld: readonly Prefix[] = [];
   const withhold = (): void => {
-    withheld = [...disputed.flatMap((block) => parsePrefix(block) ?? []), ...doubted];
+    withheld = [...disputed.flatMap((block) => parsePrefix(block) ?? []), ...doubted, ...contested];
     options.onWithheld?.();
   };
   const doubt = (addresses: readonly Prefix[]): void => {
@@ -131,6 +134,11 @@ export async function openSelfFence(options: SelfFenceOptions): Promise<SelfFenc
       await keepPromises(memberFile, { conflict: conflict?.why, disputed });
     },
     doubt,
+    contest(addresses) {
+      if (isDeepStrictEqual(addresses, contested)) return;
+      contested = addresses;
+      withhold();
+    },
     async restored(wanted) {
       if (!wanted) doubt([]);
       if (wanted === isRestored) return;

@@ -1,6 +1,6 @@
 // What a move changes on this node: pool.json, the ledger and the guards. Each step can be repeated.
 
-import type { Ip, Mac } from "#core/address/address.ts";
+import { type Ip, type Mac, parseMac } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
 import { carriedWith, decideLeave, decideSupersede } from "#core/decide/carried-vm.ts";
 import {
@@ -13,7 +13,7 @@ import {
 import { isClaimed, reasonToKeep } from "#core/decide/keep-address.ts";
 import { putLease } from "#core/ledger/record.ts";
 import { isOfPool } from "#core/space/pool.ts";
-import type { Millis } from "#core/time.ts";
+import { DAY, type Millis } from "#core/time.ts";
 import { formatPrefix } from "#core/address/prefix.ts";
 import { giveUpAddress, hostAddress } from "#core/holdings/changes.ts";
 import { blockAround, hasAddress } from "#core/holdings/holdings.ts";
@@ -35,7 +35,7 @@ export interface AddressStepOptions extends TakeVmOptions {
   readonly owner: Pick<AddressOwner, "write" | "settle">;
   readonly mirror: Pick<LeaseMirror, "note">;
   readonly ports: Pick<MovePorts, "isPresent" | "macOnPort" | "hasSent" | "left" | "arrived">;
-  readonly hasJustLeft: (mac: Mac) => boolean;
+  readonly hasJustLeft: (mac: Mac, seen?: Millis) => boolean;
   /** The address has come for a MAC that was seen on a port. */
   readonly followed?: (mac: Mac) => void;
   /** How far the wall clock is ahead of the ledger's. */
@@ -94,7 +94,7 @@ export function addressSteps(options: AddressStepOptions) {
       const facts = {
         // The address may have been leased since the port was looked for.
         hasPort: onPort !== undefined || ledger.lease(ip)?.sequence !== lease?.sequence,
-        hasJustLeft: follows !== undefined && options.hasJustLeft(follows),
+        hasJustLeft: follows !== undefined && options.hasJustLeft(follows, move.seen),
         isCarried: vm?.reservation !== undefined,
       };
       // An address that has left the pool must finish its move, or no node would have it.
@@ -117,7 +117,7 @@ export function addressSteps(options: AddressStepOptions) {
     return {
       home,
       reservedFor,
-      vm: vm && { ...vm, lastLease: leaseOf(ip, move) },
+      vm: { ...vm, lastLease: leaseOf(ip, move) },
       lease: undefined,
     };
   }
@@ -127,9 +127,20 @@ export function addressSteps(options: AddressStepOptions) {
     if (vm !== undefined) await leasing.submit("RESERVE", (state) => decideLeave(state, ip, vm));
   }
 
-  /** The last lease of a VM that wakes with the same MAC, and has taken no other address here. */
-  function wokenLease(ip: Ip, { wakes, vm }: Move): Move["lease"] {
-    const mac = wakes === undefined ? undefined : ledger.vms.get(wakes)?.macs[0];
+  /** The last lease of a VM that wakes as the host has named it, or with the same MAC, and has taken no other address here. */
+  function wokenLease(ip: Ip, move: Move): Move["lease"] {
+    const { wakes, wakesAs, vm } = move;
+    // The ledger still has the holder of an address that this node gave up for a repair.
+    if (move.repair !== undefined) return leaseOf(ip, move);
+    const { attached, until = new Date(Date.now() + DAY).toISOString() } = vm?.lastLease ?? {};
+    const named = parseMac(wakesAs ?? "");
+    if (named !== undefined && named !== vm?.lastLease?.mac)
+      return hasOtherLease(named, ip) ? undefined : { mac: named, until };
+    if (wakesAs !== undefined && attached !== undefined) {
+      const netns = attached.netns.replace(attached.containerId, wakesAs);
+      return { attached: { ...attached, containerId: wakesAs, netns }, until };
+    }
+    const mac = wakes === undefined ? undefined : (named ?? ledger.vms.get(wakes)?.macs[0]);
     if (mac === undefined || vm?.lastLease?.mac !== mac) return undefined;
     return hasOtherLease(mac, ip) && !ports.hasSent(mac, ip) ? undefined : vm.lastLease;
   }
@@ -155,12 +166,15 @@ export function addressSteps(options: AddressStepOptions) {
     const { home, reservedFor, wakes, lease = wokenLease(ip, move) } = move;
     const { mac } = lease ?? {};
     const isNew = ledger.lease(ip)?.state !== "leased";
+    const wasPresent = mac !== undefined && ports.isPresent(mac);
     const until = lease === undefined ? 0 : Date.parse(lease.until) - ahead();
     await leasing.submit("FORGET", (state, moment) =>
       decideTakeOver(state, pool, { ...lease, ip, until }, moment),
     );
     const isLeased = mac !== undefined && ledger.heldByGuest(mac).some((held) => held.ip === ip);
-    if (isLeased && hasOtherLease(mac, ip) && ports.hasSent(mac, ip))
+    // A VM that has migrated here, and has not used its old lease, has the address that it had a moment ago.
+    const isUsed = isLeased && (ports.hasSent(mac, ip) || (move.follows === mac && !wasPresent));
+    if (isUsed && hasOtherLease(mac, ip))
       await leasing.submit("REQUEST", (state, moment) => decideSupersede(state, mac, ip, moment));
     // The lease has its route and its guards, so the VM need not wait for the rest of the node's set-up.
     if (isLeased && isNew) ports.arrived(mac, ip, home.gateway);

@@ -4,6 +4,9 @@ import * as z from "zod/mini";
 import { type ReservationHandlers, reservationRequest } from "#api/reservations.ts";
 import { parseIp } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
+import { seeAddress } from "#cluster/moves/move-view.ts";
+import { settle } from "#cluster/settle.ts";
+import type { OrphanedVms } from "./orphaned-vms.ts";
 import { type ClusterNames, findName, writeName } from "./cluster-names.ts";
 import type { FetchAddress } from "./fetch-address.ts";
 import type { Joined } from "#broker/cluster/joined.ts";
@@ -11,6 +14,7 @@ import type { Joined } from "#broker/cluster/joined.ts";
 export interface ClusterReservations {
   readonly node: string;
   readonly names: Pick<ClusterNames, "addressOf" | "elsewhere">;
+  readonly orphans: Pick<OrphanedVms, "elsewhere">;
   readonly fetch: FetchAddress;
   /** Why no address can move from this node; undefined where one can. */
   readonly immovable: string | undefined;
@@ -27,6 +31,7 @@ export function withClusterNames(
     list: () => [
       ...local.list(),
       ...(cluster?.names.elsewhere() ?? []).map(({ name, ip }) => elsewhere(name, ip)),
+      ...orphanedReservations(cluster),
     ],
     async add(body, send) {
       const { vm, mac, ip, cluster: isAsked } = z.safeParse(reservationRequest, body).data ?? {};
@@ -52,16 +57,32 @@ export function withClusterNames(
     },
     async remove(text, send) {
       const other = cluster?.names.elsewhere().find(({ ip }) => ip === parseIp(text));
-      if (cluster === undefined || other === undefined) return local.remove(text, send);
+      const orphaned = orphanedReservations(cluster).find(({ ip }) => ip === parseIp(text));
+      const found = other === undefined ? orphaned : { ip: other.ip, vm: other.name };
+      if (cluster === undefined || found === undefined) return local.remove(text, send);
       const joined = joinedNow(cluster);
-      const { entry, at } = await findName(joined.central, other.name);
-      if (at !== undefined) throw onOtherNode(other.name, at);
-      // Its node was forgotten.
-      await writeName(joined, { name: other.name }, entry);
-      return send({ ip: other.ip, vm: other.name, state: "removed" });
+      const { central, member } = joined;
+      const { from } = await seeAddress(central, found.ip, "");
+      if (from !== undefined && !from.isOver)
+        throw onOtherNode(found.vm ?? orphaned?.mac ?? "", { ip: found.ip, node: from.node });
+      // Its node is dead.
+      await settle(central.store, [member.fence], [{ key: central.keys.orphans(found.ip) }]);
+      if (other !== undefined)
+        await writeName(joined, { name: other.name }, (await findName(central, other.name)).entry);
+      return send({ ...found, state: "removed" });
     },
   };
 }
+
+/** The reservations that dead nodes had for themselves. */
+const orphanedReservations = (cluster: ClusterReservations | undefined) =>
+  (cluster?.orphans.elsewhere() ?? []).flatMap(({ ip, from, vm: { reservation } = {} }) => {
+    if (reservation === undefined) return [];
+    const { kind, name } = reservation;
+    const holder: { vm?: string; mac?: string } = { [kind]: name };
+    const detail = `kept for a VM of ${from.node}, which is off`;
+    return { ip, ...holder, state: "elsewhere", detail };
+  });
 
 function joinedNow({ joined }: ClusterReservations): Joined {
   const current = joined();

@@ -3,8 +3,14 @@
 import type { Ip, Mac } from "#core/address/address.ts";
 import { BoundedMap } from "#core/bounded-map.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
-import { MAX_DEPARTURES, readDepartures, writeDepartures } from "#cluster/moves/departures.ts";
+import {
+  type Departures,
+  MAX_DEPARTURES,
+  readDepartures,
+  writeDepartures,
+} from "#cluster/moves/departures.ts";
 import type { StoreLink } from "#broker/cluster/store-link.ts";
+import type { RecentVms } from "./recent-vms.ts";
 
 /** For so long after the store has heard of it, a VM has just left. */
 const JUST_LEFT: Millis = 30 * SECOND;
@@ -23,14 +29,34 @@ export interface DepartureOptions {
   readonly addressOf: (mac: Mac) => Ip | undefined;
   /** The MACs that ran until this broker's predecessor ended a moment ago. A port that is gone now has just gone. */
   readonly ranJustBefore?: readonly Mac[];
+  /** The VMs of a predecessor that may have ended long ago, or in another boot. */
+  readonly recent?: RecentVms | undefined;
+  /** A VM has started to run. */
+  readonly started?: () => void;
   /** Never steps back. */
   readonly now: () => Millis;
+}
+
+interface Departure {
+  readonly ip: Ip;
+  /** When this broker saw the port go. */
+  readonly at: Millis;
+  until: Millis;
+  /** Set where nobody saw the port go: see {@link RecentVms}. */
+  readonly latest?: Millis;
 }
 
 export interface DepartureList {
   /** The MAC's port or lease may have changed. */
   note(mac: Mac): void;
-  hasJustLeft(mac: Mac): boolean;
+  /** `seen`: when the MAC appeared on the node that asks, on the wall clock. */
+  hasJustLeft(mac: Mac, seen?: Millis): boolean;
+  /** The VMs that run or have just left. */
+  recent(): Departures;
+  /** An address has left. The departures that still wait get more time, because a large evacuation may be slow. */
+  extend(): void;
+  /** The departures whose addresses are still here. */
+  unfetched(): readonly Departure[];
   /** The MAC's address has followed it here. The VM may move on before it uses the address, or have done so. */
   followed(mac: Mac, hasPort: () => boolean): void;
 }
@@ -42,7 +68,16 @@ export function listDepartures(options: DepartureOptions): DepartureList {
     const ip = addressOf(mac);
     if (ip !== undefined) running.set(mac, ip);
   }
-  const left = new BoundedMap<Mac, { readonly ip: Ip; until: Millis }>(MAX_DEPARTURES);
+  const left = new BoundedMap<Mac, Departure>(MAX_DEPARTURES);
+  const { vms: recent = [], latest = 0 } = options.recent ?? {};
+  for (const [mac, ip] of recent)
+    if (!isPresent(mac)) left.set(mac, { ip, at: -Infinity, until: now() + UNHEARD, latest });
+  const addresses = (isLate: boolean): Departures =>
+    new Map(
+      [...left].flatMap(([mac, one]) =>
+        (one.latest !== undefined) === isLate && now() < one.until ? [[mac, one.ip]] : [],
+      ),
+    );
   /** The entries of the last list for the store; undefined before the first. */
   let listed: readonly { until: Millis }[] | undefined;
 
@@ -54,13 +89,13 @@ export function listDepartures(options: DepartureOptions): DepartureList {
       if (listed === undefined) {
         // Takes over the list of a broker that stopped a moment ago.
         const [entry] = await central.store.get([key]);
-        for (const [mac, ip] of readDepartures(entry?.value ?? "") ?? [])
-          if (!isPresent(mac)) left.set(mac, { ip, until: now() + JUST_LEFT });
+        for (const [mac, ip] of readDepartures(entry?.value ?? "")?.vms ?? [])
+          if (!isPresent(mac)) left.set(mac, { ip, at: -Infinity, until: now() + JUST_LEFT });
       }
       for (const [mac, { until }] of left) if (until <= now()) left.delete(mac);
       listed = [...left.values()];
-      const vms = new Map(left.entries().map(([mac, { ip }]) => [mac, ip]));
-      return [vms.size === 0 ? { key } : { key, value: writeDepartures(vms) }];
+      const value = writeDepartures({ vms: addresses(false), late: addresses(true), latest });
+      return [left.size === 0 ? { key } : { key, value }];
     },
     published() {
       for (const one of listed ?? []) one.until = Math.min(one.until, now() + JUST_LEFT);
@@ -85,21 +120,40 @@ export function listDepartures(options: DepartureOptions): DepartureList {
       if (left.delete(mac)) publisher.touch();
       if (unplaced.has(mac)) return;
       unplaced.add(mac);
+      options.started?.();
       checkUnplaced(mac, hasPort);
     },
-    hasJustLeft: (mac) => now() < (left.get(mac)?.until ?? 0),
+    hasJustLeft(mac, seen = Infinity) {
+      const departure = left.get(mac);
+      return now() < (departure?.until ?? 0) && seen <= (departure?.latest ?? Infinity);
+    },
+    recent() {
+      const vms = new Map([...addresses(false), ...running]);
+      for (const mac of unplaced) {
+        const ip = addressOf(mac);
+        if (ip !== undefined) vms.set(mac, ip);
+      }
+      return vms;
+    },
+    extend() {
+      for (const one of list.unfetched())
+        if (now() < one.until)
+          one.until = Math.max(one.until, Math.min(now() + JUST_LEFT, one.at + UNHEARD));
+    },
+    unfetched: () => [...left].flatMap(([mac, one]) => (addressOf(mac) === one.ip ? one : [])),
     note(mac) {
       const before = running.get(mac);
       const ip = isPresent(mac) ? addressOf(mac) : undefined;
       if (ip !== undefined) {
         running.set(mac, ip);
+        if (ip !== before) options.started?.();
         if (left.delete(mac)) publisher.touch();
       }
       if (ip !== undefined || before === undefined) return;
       running.delete(mac);
       // A VM that released its address first has none to take along.
       if (addressOf(mac) !== before) return;
-      left.set(mac, { ip: before, until: now() + UNHEARD });
+      left.set(mac, { ip: before, at: now(), until: now() + UNHEARD });
       publisher.touch();
     },
   };

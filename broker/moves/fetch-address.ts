@@ -30,8 +30,8 @@ export interface FetchOptions {
 }
 
 type Outcome = Promise<BrokerError | undefined>;
-/** Resolves when the address is served here, or with the reason why the VM should wait no longer. */
-export type FetchAddress = (ip: Ip, claim: Claim) => Outcome;
+/** Resolves when the address is served here or on the node `to`, or with the reason why the VM should wait no longer. */
+export type FetchAddress = (ip: Ip, claim: Claim & { readonly to?: string }) => Outcome;
 
 export function addressFetcher(options: FetchOptions): FetchAddress {
   const { node, now, isCloud } = options;

@@ -27,8 +27,14 @@ export interface FollowOptions {
   readonly hasAddress: (mac: Mac, ip: Ip) => boolean;
   /** Whether the MAC is the first on a VM's port. */
   readonly isNewcomer: (mac: Mac) => boolean | Promise<boolean>;
+  /** When the MAC first sent on its present port, on the wall clock. */
+  readonly firstSeen?: (mac: Mac) => Millis | undefined;
   /** The address that the cluster reserves for a name that has no reservation here. */
   readonly reservedFor: (name: string) => Ip | undefined;
+  /** The address that the VM had on a dead node. */
+  readonly orphanOf?: (vm: Arrival) => readonly [Ip, Claim] | undefined;
+  /** Whether the MAC has no offer or reservation here, and has used no lease on its present port. */
+  readonly hasOnlyOldLease?: (mac: Mac) => boolean;
   /** The address that is on its way here for the MAC. */
   readonly comingFor: (mac: Mac) => Ip | undefined;
   /** Never steps back. */
@@ -41,8 +47,8 @@ export interface Follower extends Keeper {
   take(departures: Iterable<Departures>): void;
   /** The MAC may have appeared on a port. */
   note(mac: Mac): void;
-  /** The first MAC in that VM's record has sent a frame. The VM may never ask by DHCP. */
-  wake(mac: Mac, name: string): void;
+  /** The MAC has sent a frame, and its VM may never ask by DHCP. `name` is the VM's, if this is its first interface. */
+  wake(mac: Mac, name: string | undefined): void;
   /** Undefined where the VM has no address elsewhere. Rejects where it insists on one that stays there. */
   bring(vm: Arrival): Promise<void> | undefined;
   /** Whether the MAC's address is being fetched. */
@@ -84,31 +90,37 @@ export function createFollower(options: FollowOptions): Follower {
   }
 
   /** A name from the host comes before a MAC, which the VM chooses. */
-  function claimOf({ mac, name, attached }: Arrival): readonly [Ip, Claim] | undefined {
-    if (attached?.requested !== undefined)
-      return options.reservedFor(name ?? "") === attached.requested
-        ? [attached.requested, { wakes: name }]
-        : follows
-          ? [attached.requested, { restarts: attached.id }]
-          : undefined;
-    const left =
-      follows && mac !== undefined ? (departed.get(mac) ?? options.comingFor(mac)) : undefined;
-    const reserved = name === undefined ? undefined : options.reservedFor(name);
-    if (reserved !== undefined) return [reserved, { wakes: name }];
-    return left === undefined || attached !== undefined ? undefined : [left, { follows: mac }];
+  function claimOf(vm: Arrival): readonly [Ip, Claim] | undefined {
+    const { mac, attached } = vm;
+    const named = claimByName(vm);
+    if (named !== undefined || !follows) return named;
+    if (attached !== undefined)
+      return attached.requested && [attached.requested, { restarts: attached.id }];
+    const left = mac && (departed.get(mac) ?? options.comingFor(mac));
+    return left && [left, { follows: mac }];
+  }
+
+  function claimByName(vm: Arrival): readonly [Ip, Claim] | undefined {
+    const reserved = vm.name === undefined ? undefined : options.reservedFor(vm.name);
+    return reserved !== undefined && (vm.attached?.requested ?? reserved) === reserved
+      ? [reserved, { wakes: vm.name }]
+      : options.orphanOf?.(vm);
   }
 
   async function fetchFor(ip: Ip, claim: Claim, sender = claim.follows): ReturnType<FetchAddress> {
     const mayAsk = sender === undefined || (await options.isNewcomer(sender));
-    return mayAsk ? start(ip, claim) : undefined;
+    const seen = claim.follows && options.firstSeen?.(claim.follows);
+    return mayAsk ? start(ip, { ...claim, seen }) : undefined;
   }
 
   const keeper: Keeper = createKeeper({
     name: "follow",
     async look() {
       const isDue = (ip: Ip): boolean => fresh.has(ip) || !failedWithin(ip, RETRY);
+      const lacks = (mac: Mac, ip: Ip): boolean =>
+        !options.hasAddress(mac, ip) || options.hasOnlyOldLease?.(mac) === true;
       for (const [mac, ip] of departed)
-        if (!fetching.has(ip) && !isOwn(ip) && !options.hasAddress(mac, ip) && isDue(ip))
+        if (!fetching.has(ip) && !isOwn(ip) && lacks(mac, ip) && isDue(ip))
           void fetchFor(ip, { follows: mac });
       return departed.size === 0 ? undefined : RETRY;
     },
@@ -126,9 +138,9 @@ export function createFollower(options: FollowOptions): Follower {
     },
     note: (mac) => void (departed.has(mac) && keeper.touch()),
     wake(mac, name) {
-      const ip = options.reservedFor(name);
+      const [ip, claim] = claimByName({ mac, name }) ?? [];
       if (ip === undefined || fetching.has(ip) || failedWithin(ip, RETRY)) return;
-      if (!options.hasAddress(mac, ip)) void fetchFor(ip, { wakes: name }, mac);
+      if (!options.hasAddress(mac, ip)) void fetchFor(ip, { ...claim, wakesAs: mac }, mac);
     },
     awaits: (mac) => waiting.has(mac),
     bring(vm) {

@@ -2,6 +2,7 @@
 
 import type { Ip, Mac } from "#core/address/address.ts";
 import type { Lease } from "#core/ledger/lease.ts";
+import type { Millis } from "#core/time.ts";
 
 export interface MovePorts {
   isPresent(mac: Mac): boolean;
@@ -11,6 +12,12 @@ export interface MovePorts {
   isNewcomer(mac: Mac): boolean | Promise<boolean>;
   /** Whether the MAC has sent from the address on its present port, without a lease of it. */
   hasSent(mac: Mac, ip: Ip): boolean;
+  /** When the MAC first sent on its present port without a lease, on the wall clock. */
+  firstSeen(mac: Mac): Millis | undefined;
+  /** Reads the ports of these MACs now. The kernel reports a lost carrier up to a second late. */
+  refresh(macs: Iterable<Mac>): void;
+  /** The name under which Cocoon lists the VM whose first interface has the MAC. */
+  cocoonName(mac: Mac): Promise<string | undefined>;
   /** The name of the running port on which the MAC is. */
   portName(mac: Mac): string | undefined;
   /** The MACs that had a running port when the last broker ended, if that was a moment ago. */

@@ -1,12 +1,13 @@
 // Addresses that live elsewhere than their subnet, compared when the node becomes a member: its pool.json may be an old copy, or the
-// store one that was put back. Where they differ, the cloud knows. Without a cloud, the node whose VM runs is right.
+// store one that was put back. Where they differ, the cloud knows. Without a cloud, the node whose VM runs is right, and
+// any other asks the node that the store names (repair-store.ts).
 
 import { randomUUID } from "node:crypto";
-import type { Ip } from "#core/address/address.ts";
+import type { Ip, Mac } from "#core/address/address.ts";
 import { type Prefix, isSingle, overlaps, prefixAddress } from "#core/address/prefix.ts";
 import { isSame } from "#core/cluster/move.ts";
 import { BrokerError } from "#core/errors.ts";
-import { capabilitiesOf } from "#core/platforms.ts";
+import { capabilitiesOf, isCloud } from "#core/platforms.ts";
 import {
   furtherPrefixes,
   hasAddress,
@@ -16,6 +17,7 @@ import {
 } from "#core/holdings/holdings.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { parseBlock } from "#cluster/keys.ts";
+import type { Move } from "#cluster/moves/move-record.ts";
 import { seeAddress } from "#cluster/moves/move-view.ts";
 import { moveBetween } from "#cluster/moves/new-move.ts";
 import { readAll } from "#cluster/read-all.ts";
@@ -38,12 +40,20 @@ export type OwnInCloud = (ips: readonly Ip[]) => Promise<ReadonlySet<Ip>>;
 
 type NamedMember = Member & { readonly node: string };
 
+/** What a node without a cloud needs to settle a difference with another node. */
+export interface Repairing {
+  /** Addresses whose repair is under way. */
+  readonly contested: ReadonlySet<Ip>;
+  readonly macOf: (ip: Ip) => Mac | undefined;
+}
+
 /** Puts right in the store what it cannot know. */
 export async function compareAddresses(
   central: CentralStore,
   { node, epoch, fence, subnet, singles }: NamedMember,
   file: PoolFile,
   ownInCloud: OwnInCloud,
+  repairing?: Repairing,
 ): Promise<Compared> {
   const { store, keys } = central;
   const me = { node, epoch };
@@ -64,25 +74,41 @@ export async function compareAddresses(
     if (!("value" in read && isSame(read.value, me)))
       doubtful.set(ip, { is: entry?.revision ?? "absent", value: JSON.stringify(me) });
   }
-  const own = doubtful.size === 0 ? new Set<Ip>() : await ownInCloud([...doubtful.keys()]);
-  for (const [ip, { is, ...change }] of doubtful)
-    if (own.has(ip)) {
-      const { made } = await store.transaction({
-        id: randomUUID(),
-        conditions: [fence, { key: keys.single(ip), is }],
-        changes: [
-          { key: keys.single(ip), ...change },
-          { key: keys.unusual, value: node },
-          // Whoever missed it may have begun to fetch it.
-          { key: keys.moves(ip) },
-        ],
-      });
-      // The home node may have claimed it while the cloud was asked. The caller compares again.
-      if (!made) throw new BrokerError("stale-call", `the owner of ${ip} changed meanwhile`);
+  const { contested = new Set<Ip>() } = repairing ?? {};
+  for (const ip of contested) doubtful.delete(ip);
+  const own = new Set(doubtful.size === 0 ? [] : await ownInCloud([...doubtful.keys()]));
+  for (const [ip, { is, ...change }] of doubtful) {
+    const seen = isCloud(file.platform) ? undefined : await seeAddress(central, ip, node);
+    const { from, to } = seen ?? {};
+    if (from?.isOver === true || from?.node === node) own.add(ip);
+    let question: string | undefined;
+    if (seen && from && to && !from.isOver && from.node !== node) {
+      const mac = repairing?.macOf(ip);
+      const lease = own.has(ip) && mac ? { mac, until: new Date().toISOString() } : undefined;
+      // An earlier release refuses a claim for a name that nobody has.
+      const move = moveBetween({ ...seen, move: undefined, lease }, from, to, { wakes: "" });
+      question = JSON.stringify({
+        ...move,
+        repair: own.has(ip) ? "taken" : "asked",
+      } satisfies Move);
     }
+    if (!own.has(ip) && (question === undefined || seen?.move !== undefined)) continue;
+    const { made } = await store.transaction({
+      id: randomUUID(),
+      conditions: [fence, { key: keys.single(ip), is }],
+      changes: [
+        ...(own.has(ip) ? [{ key: keys.single(ip), ...change }] : []),
+        { key: keys.unusual, value: node },
+        // Whoever missed it may have begun to fetch it.
+        { key: keys.moves(ip), ...(question !== undefined && { value: question }) },
+      ],
+    });
+    // The home node may have claimed it while the cloud was asked. The caller compares again.
+    if (!made) throw new BrokerError("stale-call", `the owner of ${ip} changed meanwhile`);
+  }
   const others = new Set(elsewhere.map(({ ip }) => ip));
   return {
-    lost: others.union(new Set(doubtful.keys())).difference(own),
+    lost: others.union(new Set(doubtful.keys())).difference(own.union(contested)),
     missing: new Set(
       [...file.away.filter((ip) => isHome(holdings, ip)), ...singles].filter(
         (ip) => !hasAddress(holdings, ip) && !others.has(ip),

@@ -23,6 +23,7 @@ import { within } from "#io/wait.ts";
 import { type AddressStepOptions, addressSteps } from "./address-steps.ts";
 import { isHosted } from "#broker/cluster/link-checks.ts";
 import { type OwnInCloud, compareAddresses, fetchMissing } from "./moved-addresses.ts";
+import { answerRepair, repairsHere } from "./repair-store.ts";
 import { valueIn } from "#broker/cluster/own-keys.ts";
 
 /** Until the next look, where the served pool has not followed pool.json. */
@@ -39,6 +40,9 @@ const LATE: Millis = 10 * MINUTE;
 /** Moves that take their steps together. They share the writes of pool.json, the ledger and the store. */
 const AT_ONCE = 32;
 
+/** No membership's fence. */
+const OUTDATED: Condition = { key: "", is: "absent" };
+
 const LOST = "the store has lost where the address is";
 const HOSTED = "another node on the link still serves it; let that node reach the store first";
 
@@ -50,6 +54,8 @@ export interface MovesOptions extends AddressStepOptions {
   readonly compared?: () => Promise<void>;
   /** Addresses that the store gives to this node, and that no node is known to serve. */
   readonly missing?: (ips: readonly Ip[]) => void;
+  /** The repairs of addresses that this node and another one both have, at each look. */
+  readonly contested?: (moves: readonly KnownMove[]) => void;
   /** Why this node cannot route an address to that one. */
   readonly unreachable?: (central: CentralStore, node: string) => Promise<string | undefined>;
   /** Absent in a cloud. */
@@ -63,23 +69,32 @@ export interface Moves {
   look(central: CentralStore, member: Member): Promise<Millis | undefined>;
   /** The guest's address, if it is on its way here: until then it is given no other one. */
   comingFor(mac: Mac): Ip | undefined;
+  /** Whether another node had asked for an address at the last look. */
+  isAsked(): boolean;
 }
 
 export function createMoves(options: MovesOptions): Moves {
   const { node, leasing, owner, ports } = options;
-  const { inPoolFile, drop, release, forgetVm, accept, dropReservations } = addressSteps(options);
+  const steps = addressSteps(options);
+  const { inPoolFile, drop, release, forgetVm, accept, dropReservations } = steps;
+  const repairing = { ledger: leasing.ledger, steps, ports, link: options.link };
   const readPool = () => owner.write((holdings) => holdings);
   let awaited: ReadonlyMap<Mac, Ip> = new Map();
   /** The membership in which pool.json and the store were compared. */
   let compared: Condition | undefined;
   let missing: readonly Ip[] = [];
+  let isAsked = false;
+  let contested: ReadonlySet<Ip> = new Set();
 
   /** What others own by now is given to nobody here; what nobody has comes back. */
   async function compare(central: CentralStore, member: Member): Promise<void> {
     const file = await readPool();
     const me = { ...member, node };
     const witness = isCloud(file.platform) ? options.ownInCloud : ownWithoutCloud;
-    const { lost, missing: lacking } = await compareAddresses(central, me, file, witness);
+    const { lost, missing: lacking } = await compareAddresses(central, me, file, witness, {
+      contested,
+      macOf: (ip) => leasing.ledger.lease(ip)?.mac,
+    });
     missing = [...lacking];
     for (const ip of lost) await drop(ip);
     for (const ip of missing) await fetchMissing(central, me, ip);
@@ -109,6 +124,7 @@ export function createMoves(options: MovesOptions): Moves {
 
   return {
     comingFor: (mac) => awaited.get(mac),
+    isAsked: () => isAsked,
     // Neither an init that waits for a person nor a cloud that does not answer may cost the node its membership.
     look: (central, member) =>
       step(central, member).catch((thrown: unknown) => {
@@ -123,11 +139,26 @@ export function createMoves(options: MovesOptions): Moves {
     const { epoch, fence } = member;
     const { store } = central;
     const own = { node, epoch };
+    const contestedIn = (all: readonly KnownMove[]): readonly KnownMove[] =>
+      all.filter(({ move }) => repairsHere(move, own) && move.repair !== "asked");
+    let moves = await readMoves(central);
+    const before = contested;
+    contested = new Set(contestedIn(moves).map(({ ip }) => ip));
+    // After a conflict, the store may name the node that has given the address up.
+    if (!before.isSubsetOf(contested) && compared !== undefined) compared = OUTDATED;
     const isFirst = compared !== fence;
-    if (isFirst) await compare(central, member);
-    const moves = await readMoves(central);
+    if (isFirst) {
+      await compare(central, member);
+      moves = await readMoves(central);
+    }
+    options.contested?.(contestedIn(moves));
+    isAsked = moves.some(
+      ({ move }) => move.step === "releasing" && move.refused === "" && isSame(move.from, own),
+    );
     // One that was refused ends with that, also when nobody is left to end it.
-    const coming = moves.filter(({ move }) => isSame(move.to, own) && move.refused === "");
+    const coming = moves.filter(
+      ({ move }) => isSame(move.to, own) && move.refused === "" && move.repair !== "taken",
+    );
     awaited = new Map(
       coming.flatMap(({ ip, move }) =>
         // A broker's own fetch has a shorter limit for the old node.
@@ -155,7 +186,11 @@ export function createMoves(options: MovesOptions): Moves {
         await advance({ ip, entry: { ...entry, revision: outcome.revision }, move: next });
       };
       const isLeaving = move.step === "releasing" && isSame(move.from, own);
-      if (isLeaving && move.refused !== "" && isLate(move)) await make([{ key: entry.key }]);
+      if (repairsHere(move, own)) {
+        const answer = await answerRepair(repairing, central, { ip, entry, move });
+        if (answer === undefined) due ??= LOCKED;
+        else await make(answer);
+      } else if (isLeaving && move.refused !== "" && isLate(move)) await make([{ key: entry.key }]);
       // One that is in its node's subnet, and was in nobody's pool, comes home by this way too.
       else if (isLeaving && isSame(move.to, own) && (await inPoolFile(ip, hasAddress)))
         await make([{ key: entry.key }]);
@@ -190,10 +225,10 @@ export function createMoves(options: MovesOptions): Moves {
       }
     }
     for (let first = 0; first < moves.length; first += AT_ONCE) {
-      const steps = moves.slice(first, first + AT_ONCE).map(advance);
+      const running = moves.slice(first, first + AT_ONCE).map(advance);
       // No step may outlast the look that has failed.
-      await Promise.allSettled(steps);
-      await Promise.all(steps);
+      await Promise.allSettled(running);
+      await Promise.all(running);
     }
     if (arriving.length > 0) {
       const isServed = (): boolean => arriving.some((ip) => isOfPool(options.pool, ip));

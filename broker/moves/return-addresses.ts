@@ -5,7 +5,7 @@ import { isSame } from "#core/cluster/move.ts";
 import { giveUpAddress, hostAddress } from "#core/holdings/changes.ts";
 import { type HeldBlock, type Holdings, hasAddress } from "#core/holdings/holdings.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
-import { type Millis, SECOND } from "#core/time.ts";
+import { DAY, MINUTE, type Millis, SECOND } from "#core/time.ts";
 import { type SeenAddress, seeAddress } from "#cluster/moves/move-view.ts";
 import { sendHome } from "#cluster/moves/send-home.ts";
 import { readBlock } from "#cluster/records.ts";
@@ -18,6 +18,17 @@ import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import type { MovePorts } from "./move-ports.ts";
 
 const PERIOD: Millis = 5 * SECOND;
+/** An operator may move an address without a lease, for a VM that is yet to start. */
+const NEVER_LEASED: Millis = DAY;
+/** Each try in a cloud starts a process and asks the cloud. */
+const CLOUD_RETRY: Millis = 10 * MINUTE;
+
+interface CloudReturns {
+  /** An ordinary move, which this node refuses if the address is in use by then. */
+  move(ip: Ip, home: string): Promise<void>;
+  /** Takes the address from this machine. */
+  detach(ip: Ip): Promise<void>;
+}
 
 export interface ReturnOptions {
   readonly node: string;
@@ -26,6 +37,10 @@ export interface ReturnOptions {
   readonly owner: Pick<AddressOwner, "write" | "settle">;
   readonly ports: Pick<MovePorts, "isPresent" | "left">;
   readonly joined: () => Joined | undefined;
+  /** Absent without a cloud. */
+  readonly cloud?: CloudReturns | undefined;
+  /** Never steps back. */
+  readonly now: () => Millis;
   readonly returned: (ip: Ip, home: string | undefined) => void;
   /** The leased addresses whose block has no node, after each look. */
   readonly homeless: (ips: readonly Ip[]) => void;
@@ -37,9 +52,9 @@ export interface Returns extends Keeper {
 }
 
 export function returnUnused(options: ReturnOptions): Returns {
-  const { node, ledger, owner, ports } = options;
-  /** Hosted addresses that have had a lease here. The others stay: an operator may move one for a VM that is yet to start. */
-  let used = new Set<Ip>();
+  const { node, ledger, owner, ports, cloud, now } = options;
+  /** From when each hosted address returns if it has no lease. */
+  let due = new Map<Ip, Millis>();
   /** Addresses that have left pool.json, and that the store may still give to this node. */
   const leaving = new Map<Ip, string | undefined>();
   const isLeased = (ip: Ip): boolean => ledger.lease(ip)?.state === "leased";
@@ -48,7 +63,7 @@ export function returnUnused(options: ReturnOptions): Returns {
   function isUnused(ip: Ip, home: string | undefined): boolean {
     if ((ledger.reservations.at(ip) ?? ledger.offer(ip)) !== undefined) return false;
     const lease = ledger.lease(ip);
-    if (lease === undefined) return home === undefined || used.has(ip);
+    if (lease === undefined) return home === undefined || now() >= (due.get(ip) ?? Infinity);
     if (home !== undefined || lease.state !== "cooling" || lease.sticky !== undefined) return false;
     return lease.mac === undefined || !ports.isPresent(lease.mac);
   }
@@ -82,6 +97,7 @@ export function returnUnused(options: ReturnOptions): Returns {
     // The write may have failed, or a move may have brought the address back.
     const isBack = hasAddress(holdingsOf(await owner.write((holdings) => holdings)), ip);
     if (seen !== undefined && !isBack && !isLeased(ip)) {
+      await cloud?.detach(ip);
       const [, changes] = await sendHome(central, { ip, home: home ?? "" });
       const copy = home === undefined ? [{ key: central.keys.pool(ip) }] : [];
       const conditions = [member.fence, ...seen.conditions];
@@ -97,13 +113,19 @@ export function returnUnused(options: ReturnOptions): Returns {
     if (joined === undefined) return;
     const hosted = options.holdings().further.filter(({ state }) => state === "hosted");
     const hostedIps = hosted.flatMap(({ ips = [] }) => ips);
-    used = new Set(hostedIps.filter((ip) => isLeased(ip) || used.has(ip)));
+    const dueOf = (ip: Ip): Millis => (isLeased(ip) ? 0 : (due.get(ip) ?? now() + NEVER_LEASED));
+    due = new Map(hostedIps.map((ip) => [ip, dueOf(ip)]));
     const homeless: Ip[] = [];
     for (const block of hosted) {
       const home = await homeOf(joined, block);
       for (const ip of block.ips ?? []) {
         if (home === undefined && isLeased(ip)) homeless.push(ip);
-        if (isUnused(ip, home)) await giveUp(joined, ip, block, home);
+        if (!isUnused(ip, home)) continue;
+        if (cloud === undefined || home === undefined) await giveUp(joined, ip, block, home);
+        else {
+          due.set(ip, now() + CLOUD_RETRY);
+          await cloud.move(ip, home);
+        }
       }
     }
     options.homeless(homeless);
@@ -118,7 +140,7 @@ export function returnUnused(options: ReturnOptions): Returns {
     trouble: () => undefined,
     look,
   });
-  return { ...keeper, note: (ip) => void (isLeased(ip) && used.add(ip)) };
+  return { ...keeper, note: (ip) => void (isLeased(ip) && due.set(ip, 0)) };
 }
 
 /** The node of the block around the hosted addresses. The last key around an address is its own. */

@@ -35,13 +35,14 @@ import { copyProblems } from "#broker/cluster/problem-copy.ts";
 import { openSelfFence } from "#broker/cluster/self-fence.ts";
 import { type SetupSource, copySetup } from "#broker/cluster/setup-copy.ts";
 import { StoreLink } from "#broker/cluster/store-link.ts";
-import { type Moving, type MovingNode, wireMoves } from "./moves.ts";
+import { type Moving, wireMoves } from "./moves.ts";
+import type { MovingNode } from "./own-moves.ts";
 import type { Admission } from "#broker/addresses/admission.ts";
 import { endAll } from "#broker/leasing/end-leases.ts";
 import { followVmNames } from "#broker/cluster/vm-names.ts";
 
 export interface ClusterNode extends MovingNode {
-  readonly config: MovingNode["config"] & Pick<Config, "stateDir" | "rejoin">;
+  readonly config: MovingNode["config"] & Pick<Config, "rejoin">;
   /** pool.json as it is served now. */
   readonly served: SetupSource["served"];
   readonly bootId: string;
@@ -136,6 +137,7 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
     moves: moving.moves,
     peers: host.peers,
     holdsName: !isCloud(recorded.platform),
+    follows: host.config.follow,
     about: () => ({
       version: API_VERSION,
       eniIDs: [...eniIDs],

@@ -22,6 +22,8 @@ const REPEAT: Millis = 1_500;
 interface Sighting {
   readonly port: number;
   readonly epoch: number | undefined;
+  /** The first frame of that epoch, on the wall clock. */
+  readonly since: Millis;
 }
 
 /** Nothing acknowledges an announcement, and a VM that has just resumed may miss one. */
@@ -42,10 +44,13 @@ export function movePorts(
   /** VMs that have not used their moved address yet. */
   const arrivals = new BoundedMap<Mac, { readonly ip: Ip; readonly gateway: Ip }>(LIMIT);
 
+  const isOn = (port: number | undefined, sent: Sighting | undefined): sent is Sighting =>
+    sent !== undefined && sent.port === port && table.facts(port)?.epoch === sent.epoch;
+
   function portOf(mac: Mac): number | undefined {
     const sent = senders.get(mac);
-    const isCurrent = sent !== undefined && table.facts(sent.port)?.epoch === sent.epoch;
-    const port = table.holder(mac) ?? (isCurrent ? sent.port : kernel.learnedPort(mac));
+    const port =
+      table.holder(mac) ?? (isOn(sent?.port, sent) ? sent.port : kernel.learnedPort(mac));
     const facts = table.facts(port ?? 0);
     return facts?.onBridge === true && facts.carrier ? port : undefined;
   }
@@ -72,7 +77,10 @@ export function movePorts(
   }
 
   guards.ports.watch((mac, port, source) => {
-    const sighting = port === undefined ? undefined : { port, epoch: table.facts(port)?.epoch };
+    const before = senders.get(mac);
+    const since = isOn(port, before) ? before.since : Date.now();
+    const sighting =
+      port === undefined ? undefined : { port, epoch: table.facts(port)?.epoch, since };
     if (sighting !== undefined) senders.set(mac, sighting);
     if (sighting !== undefined && source !== undefined) sources.set(`${mac} ${source}`, sighting);
     introduce(mac);
@@ -81,8 +89,23 @@ export function movePorts(
   return {
     isPresent: (mac) => bridge.isPresent(mac),
     hasSent(mac, ip) {
-      const { port, epoch } = sources.get(`${mac} ${ip}`) ?? {};
-      return port !== undefined && port === portOf(mac) && table.facts(port)?.epoch === epoch;
+      const sent = sources.get(`${mac} ${ip}`);
+      return sent !== undefined && isOn(portOf(mac), sent);
+    },
+    firstSeen(mac) {
+      const sent = senders.get(mac);
+      return isOn(portOf(mac), sent) ? sent.since : undefined;
+    },
+    refresh(macs) {
+      links.catchUp();
+      for (const mac of macs) bridge.runsOn(mac);
+      guards.ports.sync();
+    },
+    async cocoonName(mac) {
+      const { container, vm } = await bridge.identify(mac, portOf(mac));
+      return container === undefined && vm?.nic === 0
+        ? bridge.options.cocoon.find(vm)?.name
+        : undefined;
     },
     portName: (mac) => links.get(portOf(mac) ?? 0)?.name,
     ranJustBefore: () => guards.ranJustBefore(),

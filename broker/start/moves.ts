@@ -1,87 +1,38 @@
 // Joins the node's part in moves to its ledger, its pool and its cloud.
 
+import { join } from "node:path";
 import type { Ip, Mac } from "#core/address/address.ts";
-import type { NodeSite } from "#core/address/node-site.ts";
-import { containsIp } from "#core/address/prefix.ts";
-import type { Pool } from "#core/address/range.ts";
 import { applicantOf, isKnownMac } from "#core/decide/guest-address.ts";
 import { reservationFor } from "#core/decide/reserve.ts";
-import { inWords } from "#core/errors.ts";
-import type { BusinessEvent } from "#core/events.ts";
-import type { Ledger } from "#core/ledger/ledger.ts";
 import type { Change } from "#core/ledger/record.ts";
 import { capabilitiesOf, isCloud } from "#core/platforms.ts";
-import type { Clock, Elsewhere, LinkWitness } from "#core/ports.ts";
+import type { Elsewhere } from "#core/ports.ts";
 import { isOfPool } from "#core/space/pool.ts";
 import { HOUR } from "#core/time.ts";
 import { problemOf } from "#core/problems/table.ts";
 import { BoundedMap } from "#core/bounded-map.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import { readDepartures } from "#cluster/moves/departures.ts";
-import { readPeer } from "#cluster/peers.ts";
 import { openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
-import type { Config } from "#config/load.ts";
+import { RECENT_VMS_FILE } from "#state/member-file.ts";
 import type { PoolFile } from "#state/pool-file.ts";
-import { holdingsOf } from "#state/pool-holdings.ts";
 import type { Keeper } from "#broker/keeper.ts";
-import type { Health, ProblemReport } from "#broker/telemetry/health.ts";
-import type { Telemetry } from "#broker/telemetry/telemetry.ts";
-import type { AddressOwner } from "#broker/addresses/owner.ts";
-import type { Leasing } from "#broker/leasing/writer.ts";
+import type { ProblemReport } from "#broker/telemetry/health.ts";
 import { keepClusterNames } from "#broker/moves/cluster-names.ts";
 import type { ClusterReservations } from "#broker/moves/cluster-reservations.ts";
-import { type DepartureList, listDepartures } from "#broker/moves/departures.ts";
+import { listDepartures } from "#broker/moves/departures.ts";
 import { addressFetcher } from "#broker/moves/fetch-address.ts";
 import { splitFloating } from "#broker/moves/floating-vms.ts";
 import { createFollower } from "#broker/moves/follow-guests.ts";
-import type { Joined } from "#broker/cluster/joined.ts";
-import type { LeaseMirror } from "#broker/cluster/lease-mirror.ts";
-import type { MovePorts } from "#broker/moves/move-ports.ts";
-import { type Moves, createMoves } from "#broker/moves/moves.ts";
-import { ownInCloud } from "#broker/moves/own-in-cloud.ts";
-import { type Returns, returnUnused } from "#broker/moves/return-addresses.ts";
-import type { PeerFeedOptions } from "#broker/cluster/peer-feed.ts";
-import type { SelfFence } from "#broker/cluster/self-fence.ts";
-import type { StoreLink } from "#broker/cluster/store-link.ts";
+import type { Moves } from "#broker/moves/moves.ts";
 import { watchStrandedVms } from "#broker/moves/stranded-vms.ts";
+import { handOverDeparted } from "#broker/moves/orderly-stop.ts";
+import { watchOrphans } from "#broker/moves/orphaned-vms.ts";
+import { keepRecentVms, readRecentVms } from "#broker/moves/recent-vms.ts";
+import { type MovingNode, type Parts, ownMoves, returnsOf } from "./own-moves.ts";
 
-const [MOVED, LATE, MISSING, NOT_FETCHED] = [
-  "moved-addresses",
-  "moves",
-  "missing-addresses",
-  "follow",
-] as const;
-const HOMELESS = "homeless-addresses";
+const NOT_FETCHED = "follow";
 const MAX_REPORTS = 8;
-
-export interface MovingNode {
-  readonly config: Pick<Config, "follow" | "bgp">;
-  readonly recorded: PoolFile;
-  readonly served: { readonly recorded: PoolFile };
-  readonly pool: Pool;
-  readonly owner: Pick<AddressOwner, "write" | "settle">;
-  readonly services: {
-    readonly ledger: Ledger;
-    readonly leasing: Leasing;
-    onCommit(action: (changes: readonly Change[]) => void): void;
-  };
-  readonly ports: MovePorts;
-  readonly site: () => Promise<NodeSite>;
-  /** Absent where the store is not the source of the routes between nodes. */
-  readonly peers?: PeerFeedOptions | undefined;
-  /** Absent in a cloud. */
-  readonly link?: LinkWitness | undefined;
-  readonly clock: Clock & { ahead(): number };
-  readonly health: Health;
-  readonly telemetry: Telemetry;
-}
-
-interface Parts {
-  readonly mirror: LeaseMirror;
-  readonly selfFence: SelfFence;
-  readonly joined: () => Joined | undefined;
-  readonly storeLink: StoreLink;
-}
 
 export interface Moving extends Elsewhere {
   readonly moves: Moves;
@@ -89,6 +40,8 @@ export interface Moving extends Elsewhere {
   readonly reservations: ClusterReservations;
   /** Whether the VM's address is on its way here. */
   awaits(mac: Mac): boolean;
+  /** Resolves when the broker may stop. */
+  readonly handOverDeparted: () => Promise<void>;
 }
 
 export function wireMoves(host: MovingNode, parts: Parts): Moving {
@@ -99,7 +52,16 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
   const now = (): number => performance.now();
   const isOwn = (ip: Ip): boolean => isOfPool(pool, ip) && !ledger.isWithheld(ip);
   const immovable = whyImmovable(recorded);
+  const recentFile = join(config.stateDir, RECENT_VMS_FILE);
+  const recent = keepRecentVms(
+    recentFile,
+    () => departures.recent(),
+    ({ message }) =>
+      telemetry.log.warn(`after a crash, migrated VMs may need cocoon-net move: ${message}`),
+  );
   const departures = listDepartures({
+    recent: readRecentVms(recentFile),
+    started: () => recent.touch(),
     node,
     storeLink,
     now,
@@ -108,14 +70,31 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
     addressOf: (mac) => ledger.heldByGuest(mac)[0]?.ip,
   });
   const names = keepClusterNames({ ledger, isOwn, joined, storeLink, health });
-  const returns = isCloud(recorded.platform) ? undefined : returnsOf(host, parts);
-  const moves = ownMoves(host, parts, departures, (event) => {
-    if (event.event === "address.arrived") returns?.note(event.ip);
-    names.touch();
-    for (const [ip] of failures) if (isOwn(ip)) failures.delete(ip);
+  const orphans = watchOrphans({
+    node,
+    ledger,
+    isOwn,
+    ports,
+    joined,
+    storeLink,
+    lost: (ip, old) =>
+      telemetry.log.warn(
+        `the reservation of ${ip} on ${old} has ended: this node has its block now`,
+      ),
   });
   const inCloud = isCloud(recorded.platform);
   const fetch = addressFetcher({ node, isCloud: inCloud, joined, now, openHands: openCloudHands });
+  const returns = returnsOf(host, parts, fetch);
+  const moves = ownMoves(host, parts, departures, (event) => {
+    if (event.event === "address.arrived") returns.note(event.ip);
+    if (event.event === "address.left") departures.extend();
+    names.touch();
+    orphans.touch();
+    for (const [ip] of failures) if (isOwn(ip)) failures.delete(ip);
+  });
+  const awaitsNames = (): boolean =>
+    names.elsewhere().some(() => true) ||
+    orphans.elsewhere().some(({ name }) => name !== undefined);
   const comingFor = (mac: Mac): Ip | undefined => joined() && moves.comingFor(mac);
   const failures = new BoundedMap<Ip, { report: ProblemReport; at: number; vm: string }>(
     MAX_REPORTS,
@@ -150,7 +129,12 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
         : isKnownMac(ledger, pool, mac);
       return ledger.offers.of(mac) !== undefined || (isKnown && !ports.hasSent(mac, ip));
     },
+    hasOnlyOldLease: (mac) =>
+      !ports.isPresent(mac) &&
+      (ledger.offers.of(mac) ?? reservationFor(ledger, applicantOf({ mac }))) === undefined,
     isNewcomer: (mac) => ports.isNewcomer(mac),
+    firstSeen: (mac) => ports.firstSeen(mac),
+    orphanOf: (vm) => orphans.claimFor(vm),
     reservedFor: (name) => names.addressOf(name),
     failed(vm, ip, { message: why }) {
       const report = problemOf("follow/failed", { vm, ip, node, why });
@@ -164,8 +148,16 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
       departures.note(mac);
       if (frame?.source !== undefined) stranded.note(mac, frame.source);
       // A paused VM keeps its port, and must not fetch its address back.
-      const record = frame && ledger.vms.ofMac(mac);
-      if (record?.macs[0] === mac) follower.wake(mac, record.name);
+      if (frame === undefined || !awaitsNames()) return;
+      const record = ledger.vms.ofMac(mac);
+      if (record !== undefined)
+        follower.wake(mac, record.macs[0] === mac ? record.name : undefined);
+      // The port may go while it is read. The VM's next frame tries again.
+      else
+        void ports.cocoonName(mac).then(
+          (name) => follower.wake(mac, name),
+          () => undefined,
+        );
     });
   }
   if (config.follow) ports.watch((mac) => follower.note(mac));
@@ -178,40 +170,29 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
   if (config.follow)
     storeLink.follow({
       prefixes: (keys) => [keys.departures()],
-      parse: ({ key, value }, keys) =>
-        key === keys.departures(node) ? undefined : readDepartures(value),
+      parse({ key, value }, keys) {
+        const listed = key === keys.departures(node) ? undefined : readDepartures(value);
+        if (listed === undefined) return undefined;
+        const { vms, late, latest } = listed;
+        const wereHere = [...late].filter(([mac]) => (ports.firstSeen(mac) ?? Infinity) <= latest);
+        return new Map([...wereHere, ...vms]);
+      },
       take: (values) => follower.take(values.values()),
     });
   return {
     moves,
-    tasks: [names, follower, stranded, ...(returns === undefined ? [] : [returns])],
-    reservations: { node, names, fetch, immovable, joined },
+    tasks: [names, follower, stranded, returns, orphans, recent],
+    reservations: { node, names, orphans, fetch, immovable, joined },
     awaits: (mac) => follower.awaits(mac) || comingFor(mac) !== undefined,
     bring: (vm) => follower.bring(vm),
-    awaitsNames: () => names.elsewhere().some(() => true),
+    awaitsNames,
+    handOverDeparted() {
+      ports.refresh(departures.recent().keys());
+      const isOfCluster = (ip: Ip): boolean => ledger.reservations.at(ip)?.cluster === true;
+      const isAsked = (): boolean => moves.isAsked();
+      return handOverDeparted({ node, joined, departures, isAsked, isOfCluster, now });
+    },
   };
-}
-
-function returnsOf(host: MovingNode, { joined }: Parts): Returns {
-  const { config, health, telemetry } = host;
-  const { nodeName: node } = host.recorded;
-  return returnUnused({
-    owner: host.owner,
-    ports: host.ports,
-    node,
-    joined,
-    ledger: host.services.ledger,
-    holdings: () => holdingsOf(host.served.recorded),
-    returned: (ip, home) =>
-      home === undefined
-        ? telemetry.log.info(`${ip} is unused and its block has no node, so it is free again`)
-        : telemetry.record({ event: "address.left", ip, to: home }),
-    homeless: (ips) =>
-      health.warn(
-        HOMELESS,
-        ips.length === 0 || config.bgp ? [] : [problemOf(HOMELESS, { ips, node })],
-      ),
-  });
 }
 
 const isOfReservation = (change: Change): boolean =>
@@ -227,71 +208,4 @@ function whyImmovable(recorded: PoolFile): string | undefined {
   return machineOf(recorded).machine === undefined
     ? "addresses of an adopted cloud node cannot move"
     : undefined;
-}
-
-function ownMoves(
-  host: MovingNode,
-  parts: Parts,
-  departures: DepartureList,
-  changed: (event: BusinessEvent) => void,
-): Moves {
-  const { recorded, pool, peers, health } = host;
-  const { nodeName: node } = recorded;
-  return createMoves({
-    node,
-    pool,
-    owner: host.owner,
-    ports: host.ports,
-    link: host.link,
-    site: host.site,
-    incomplete: (ip, parts) =>
-      host.telemetry.log.warn(`the VM of ${ip} has arrived without ${parts.join("; ")}`),
-    leasing: host.services.leasing,
-    mirror: parts.mirror,
-    hasJustLeft: (mac) => departures.hasJustLeft(mac),
-    followed: (mac) => departures.followed(mac, () => host.ports.portName(mac) !== undefined),
-    ahead: () => host.clock.ahead(),
-    tell(event) {
-      host.telemetry.record(event);
-      changed(event);
-    },
-    async ownInCloud(ips) {
-      using hands = openCloudHands();
-      try {
-        const own = await ownInCloud(hands, { node, ...machineOf(recorded) }, ips);
-        health.clear(MOVED);
-        return own;
-      } catch (thrown) {
-        health.warn(
-          MOVED,
-          `the cloud does not report the owner of ${ips.join(" ")}: ${inWords(thrown)}`,
-        );
-        throw thrown;
-      }
-    },
-    async unreachable({ store, keys }, to) {
-      if (peers === undefined || to === node) return undefined;
-      const [[entry], own] = await Promise.all([store.get([keys.peers(to)]), peers.addresses()]);
-      const address = readPeer(entry?.value ?? "")?.address;
-      const isOnLink =
-        address !== undefined && own.some(({ network }) => containsIp(network, address));
-      return isOnLink || (address !== undefined && host.config.bgp)
-        ? undefined
-        : `${to} is not on its link, so it cannot route the address there without the setting bgp`;
-    },
-    compared: () => parts.selfFence.restored(false),
-    missing(missing) {
-      health.warn(MISSING, () => {
-        const [ip, ...more] =
-          peers === undefined ? [] : missing.filter((one) => !isOfPool(pool, one));
-        const ips = `${ip}${more.length > 0 ? ` and ${more.length} more` : ""}`;
-        return ip && problemOf(MISSING, { ips, ip, node });
-      });
-    },
-    late(ips) {
-      const [ip] = ips;
-      if (ip === undefined) health.clear(LATE);
-      else health.warn(LATE, problemOf(LATE, { ips, ip, node }));
-    },
-  });
 }

@@ -71,6 +71,12 @@ export async function forgetByName(
     }),
   );
   await warnOfMovedVms(terminal, central, node, leaving.epoch);
+  const kept = leaving.orphans?.size ?? 0;
+  if (kept > 0)
+    terminal.err(
+      `note: ${kept === 1 ? "1 address stays with its VM" : `${kept} addresses stay with their VMs`}: start a VM under its name on another node, or run cocoon-net move VM --to NODE
+`,
+    );
   if (dryRun) return;
   await requireConsent(context, {
     yes: confirmPoweredOff,

@@ -15,6 +15,7 @@ import type { CentralStore } from "#cluster/central-store.ts";
 import { claimedByOthers } from "#cluster/claimed-blocks.ts";
 import { readWithin } from "#cluster/read-addresses.ts";
 import { type ClusterConfig, readClusterConfig, readBlock } from "#cluster/records.ts";
+import { orphanedPrefixes } from "#cluster/moves/orphans.ts";
 import { awaitRecovery } from "#cluster/recovery.ts";
 import { type KnownBlock, type Member, readBlocks } from "#cluster/registration.ts";
 import { setAside } from "#cluster/set-aside.ts";
@@ -70,17 +71,18 @@ export function reserveNamed(
 }
 
 /** So many free blocks of the cluster's size, or fewer. Throws `pool-exhausted` when there is none. */
-export function reserveBlocks(
+export async function reserveBlocks(
   central: CentralStore,
   member: NamedMember,
   count: number,
 ): Promise<readonly Prefix[]> {
+  const spared = await orphanedPrefixes(central);
   return takeFree(central, member, (config, blocks) => {
     const taken = blocks.map(({ prefix }) => prefix);
     const found: Prefix[] = [];
     for (let number = 0; number < count; number++) {
       // Anywhere: one that the cloud refuses is not the next choice too, and nodes that grow at once seldom want the same one.
-      const next = chooseSubnet(config, randomUUID(), [...taken, ...found]);
+      const next = chooseSubnet({ ...config, spared }, randomUUID(), [...taken, ...found]);
       if (next === undefined) break;
       found.push(next);
     }

@@ -38,10 +38,11 @@ export async function beginMove(
   if ("refused" in found) throw refusal(found.refused, ip, to, seen);
   if (found.plan === "go-on" || seen.to === undefined) return;
   const from = seen.from ?? seen.to;
-  if (isClaimed(order)) requireCheck(ip, seen, from);
+  const orphan = isClaimed(order) && !namesOrphan(order, seen) ? undefined : seen.orphan;
+  if (isClaimed(order)) requireCheck(ip, seen, from, orphan !== undefined);
   if (isCloud(seen.to.platform)) await checkCloud(hands, ip, [from, seen.to], signal);
   const next = moveBetween(
-    isClaimed(order) ? { ...seen, move: undefined } : seen,
+    isClaimed(order) ? { ...seen, move: undefined, orphan } : seen,
     from,
     seen.to,
     order,
@@ -67,10 +68,17 @@ export async function beginMove(
 const withoutRefusal = (seen: SeenAddress): SeenAddress =>
   (seen.move?.refused ?? "") === "" ? seen : { ...seen, move: undefined, underWay: undefined };
 
-/** A broker's claim counts only once the node that has the address has checked it. */
-function requireCheck(ip: Ip, seen: SeenAddress, from: SeenParty): void {
+/** A MAC alone takes no address from a dead node, which cannot confirm that its VM has left. */
+const namesOrphan = ({ wakes, restarts }: Claim, { orphan }: SeenAddress): boolean =>
+  wakes === undefined
+    ? restarts !== undefined && restarts === orphan?.lease?.attached?.containerId
+    : wakes === orphan?.name;
+
+/** A broker's claim counts only once the node that has the address has checked it, or if that node is off. */
+function requireCheck(ip: Ip, seen: SeenAddress, from: SeenParty, isOrphan: boolean): void {
   const { step = "releasing", held = false } = seen.move ?? {};
   if (step !== "releasing" || held) throw refusal("under-way", ip, "", seen);
+  if (isOrphan && from.isOver) return;
   if (!from.isAlive) throw refusal("source-silent", ip, "", seen);
   if (from.features.includes("checked-moves" satisfies Feature)) return;
   throw new BrokerError("unsupported", `${from.node} has ${ip} and runs an earlier release`, {
@@ -85,7 +93,8 @@ async function checkCloud(
   [from, to]: readonly [SeenParty, SeenParty],
   signal: AbortSignal,
 ): Promise<void> {
-  const { holds } = await hands.look(singleOn(ip, from), signal);
+  const isForgotten = from.isOver && from.machine["platform"] === undefined;
+  const { holds } = isForgotten ? { holds: [] } : await hands.look(singleOn(ip, from), signal);
   const whole = holds.find((range) => range !== `${ip}/32`);
   if (whole !== undefined)
     throw new BrokerError(
@@ -125,7 +134,7 @@ function refusal(refused: MoveRefusal, ip: Ip, to: string, seen: SeenAddress): B
     }
     case "source-silent":
       return new BrokerError("not-ready", `${from} is silent and may still serve ${ip}`, {
-        hint: "start it again; if its machine is permanently off: cocoon-net node forget",
+        hint: `start it again; if its machine is permanently off: cocoon-net node forget ${from}, which keeps its VMs' addresses`,
       });
     case "target-silent":
       return new BrokerError("not-ready", `${to} is silent, so it cannot take ${ip}`, {

@@ -9,19 +9,38 @@ export const MAX_DEPARTURES = 1_024;
 
 export type Departures = ReadonlyMap<Mac, Ip>;
 
-const schema = z.object({ vms: z.record(z.string(), z.string()) });
+export interface Listed {
+  readonly vms: Departures;
+  /** They ran when the node's last broker ended. Each follows only to a node that had its MAC by `latest`, on the wall clock. */
+  readonly late: Departures;
+  readonly latest: number;
+}
 
-export const writeDepartures = (vms: Departures): string =>
-  JSON.stringify({ vms: Object.fromEntries(vms) });
+const addresses = z.record(z.string(), z.string());
+const schema = z.object({
+  vms: addresses,
+  late: z._default(addresses, {}),
+  latest: z._default(z.number(), 0),
+});
+
+export const writeDepartures = ({ vms, late, latest }: Listed): string =>
+  JSON.stringify({
+    vms: Object.fromEntries(vms),
+    ...(late.size > 0 && { late: Object.fromEntries(late), latest }),
+  });
 
 /** Undefined for an invalid entry, which its node writes again. */
-export function readDepartures(text: string): Departures | undefined {
+export function readDepartures(text: string): Listed | undefined {
   const read = readAs(schema, text);
   if ("fault" in read) return undefined;
-  return new Map(
-    Object.entries(read.value.vms).flatMap(([key, value]) => {
+  const { vms, late, latest } = read.value;
+  return { vms: departuresIn(vms), late: departuresIn(late), latest };
+}
+
+export const departuresIn = (texts: Readonly<Record<string, string>>): Departures =>
+  new Map(
+    Object.entries(texts).flatMap(([key, value]) => {
       const [mac, ip] = [parseMac(key), parseIp(value)];
       return mac === undefined || ip === undefined ? [] : [[mac, ip] as const];
     }),
   );
-}

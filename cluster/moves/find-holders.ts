@@ -4,6 +4,7 @@ import type { Ip } from "#core/address/address.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { pagesOf } from "#cluster/read-all.ts";
 import { readAddress } from "#cluster/records.ts";
+import { readOrphans } from "./orphans.ts";
 import { readMoves } from "./read-moves.ts";
 import { readReserved, reservedKey } from "./reserved-names.ts";
 
@@ -33,6 +34,11 @@ export async function findAddresses(
       if (isKept(sticky) || (state === "leased" && names.includes(name)))
         found.set(ip, { ip, node });
     }
+  for (const [ip, { name: own, lease, vm, from }] of await readOrphans(central)) {
+    const { mac, vmID, attached } = lease ?? {};
+    if ([own, mac, vmID, attached?.containerId, vm?.reservation?.name].includes(name))
+      found.set(ip, { ip, node: from.node });
+  }
   const reserved = readReserved((await store.get([reservedKey(keys, name)]))[0]?.value ?? "");
   // The VM may have got an ordinary address on a node to which its own could not be fetched.
   const home = reserved && found.get(reserved.ip)?.node;

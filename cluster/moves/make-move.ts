@@ -12,6 +12,7 @@ import { type MoveOrder, beginMove } from "./begin-move.ts";
 import { type CloudPart, give, holdersOf, isRouted, takeAway } from "./cloud-part.ts";
 import { type Move, leavingChanges } from "./move-record.ts";
 import { type SeenAddress, seeAddress } from "./move-view.ts";
+import { releasedFor } from "./orphans.ts";
 
 /** A node that lives does its part within seconds. */
 const NODE_LIMIT: Millis = 2 * MINUTE;
@@ -102,8 +103,10 @@ async function make(
       return takeAway(options, ip, seen, move);
     case "give":
       return give(options, ip, seen, move);
-    case "release":
-      return write(central, seen.conditions, leavingChanges(central, ip, move));
+    case "release": {
+      const released = seen.orphan === undefined ? move : releasedFor(move, seen.orphan);
+      return write(central, seen.conditions, leavingChanges(central, ip, released));
+    }
     case "accept": {
       const value = JSON.stringify({ ...move, step: "accepting" });
       return write(central, seen.conditions, [{ key: central.keys.moves(ip), value }]);

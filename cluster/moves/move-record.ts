@@ -44,7 +44,7 @@ const vmSchema = z.object({
 });
 
 /** `moves/<ip>`. */
-const moveSchema = z.looseObject({
+export const moveSchema = z.looseObject({
   step: z.enum(MOVE_STEPS),
   from: member,
   to: member,
@@ -57,9 +57,22 @@ const moveSchema = z.looseObject({
   lease: z.optional(leaseSchema),
   /** Whom it follows by itself: only once the guest has left the node that it was on. */
   follows: z.optional(mac),
+  /** When that MAC appeared on the new node, in milliseconds since 1970. */
+  seen: z.optional(z.number()),
   /** The VM name, or the ID of the Cocoon VM, for which a broker fetches it. */
   wakes: z.optional(z.string()),
   restarts: z.optional(z.string()),
+  /** The MAC or Cocoon ID of the VM that wakes. It gets the lease. */
+  wakesAs: z.optional(z.string()),
+  /** Its node returns it to its block. */
+  unused: z.optional(z.boolean()),
+  /** The VM's node is dead. This names the VM as its lease or reservation does. */
+  orphan: z.optional(z.string()),
+  /**
+   * The store named `from`, and the pool of `to` had the address. `asked`: `to` has given it up, and gets it back unless `from` has it.
+   * `taken`: `to` has corrected the store, and `from` must give it up. `conflict`: both use it.
+   */
+  repair: z.optional(z.enum(["asked", "taken", "conflict"])),
   /** The node that is asked has confirmed that its pool had the address. */
   held: z.optional(z.boolean()),
   /** The name of the cluster's reservation that goes with it. */
@@ -92,4 +105,5 @@ export const leavingChanges = (
   { key: keys.single(ip), value: JSON.stringify(move.to) },
   { key: keys.pool(ip) },
   { key: keys.unusual, value: move.to.node },
+  ...(move.orphan === undefined ? [] : [{ key: keys.orphans(ip) }]),
 ];

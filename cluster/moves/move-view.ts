@@ -25,6 +25,7 @@ import {
 import type { Condition, Entry } from "#cluster/store.ts";
 import { understood } from "#cluster/understood.ts";
 import { type Move, type MovedLease, ownerOf, readMove } from "./move-record.ts";
+import { type Orphan, isExpired, readOrphan } from "./orphans.ts";
 
 export interface SeenParty extends MoveParty {
   readonly machine: Readonly<Record<string, string>>;
@@ -39,6 +40,8 @@ export interface SeenAddress extends MoveView {
   readonly move: Move | undefined;
   readonly lease: MovedLease | undefined;
   readonly home: Move["home"];
+  /** Its VM ran on a node that is confirmed to be off. */
+  readonly orphan?: Orphan | undefined;
   /** That record and block are still as they were read. */
   readonly conditions: readonly Condition[];
 }
@@ -51,15 +54,18 @@ export async function seeAddress(
 ): Promise<SeenAddress> {
   const is = (entry: Entry | undefined): Condition["is"] => entry?.revision ?? "absent";
   const around = keys.around(ip);
-  const [config, moving, pool, ...blocks] = await store.get([
+  const [config, moving, pool, left, ...blocks] = await store.get([
     keys.config,
     keys.moves(ip),
     keys.pool(ip),
+    keys.orphans(ip),
     ...around,
   ]);
   const settings = understood(keys, config, readClusterConfig);
   const place = blocks.findLastIndex((entry) => entry !== undefined);
-  const holder = understood(keys, blocks[place], readBlock);
+  const kept = readOrphan(left?.value);
+  const orphan = kept && !isExpired(kept) ? kept : undefined;
+  const holder = understood(keys, blocks[place], readBlock) ?? orphan?.from;
   const noted = understood(keys, moving, readMove);
   const owner = noted && ownerOf(noted);
   // Its node was forgotten on the way: the address is whose block it lies in now, and that one was asked nothing yet.
@@ -84,23 +90,31 @@ export async function seeAddress(
   const subnet =
     parseBlock(outer?.key.slice(keys.blocks().length) ?? "") ??
     prefixOf(ip, settings?.prefixLength ?? 24);
+  const party = holder && memberOf(holder);
+  // Only a forgotten node leaves an address without a block. Its name may be another machine's by now.
+  const from = party && place < 0 ? { ...party, isOver: true } : party;
   return {
-    from: holder && memberOf(holder),
+    from,
+    // The node may have come back before it was forgotten.
+    orphan: orphan && from && (from.isOver || !isSame(from, orphan.from)) ? orphan : undefined,
     to,
     underWay: move && aim && { step: move.step, from: move.from, to: aim },
     move,
     lease: leaseIn(pool),
-    home: move?.home ?? homeIn(subnet, landlord && memberOf(landlord)),
+    home: move?.home ?? homeIn(subnet, landlord && memberOf(landlord)?.gateway),
     conditions: [
       { key: keys.moves(ip), is: is(moving) },
-      ...(place < 0 ? [] : [{ key: around[place] ?? "", is: is(blocks[place]) }]),
+      // Without a block, a node may take one of any size around the address.
+      ...around.flatMap((key, at) =>
+        place < 0 || at === place ? { key, is: is(blocks[at]) } : [],
+      ),
     ],
   };
 }
 
 /** Where the subnet's node does not say its gateway, it is the one that a node takes unless it is told another. */
-function homeIn(subnet: Prefix, landlord: SeenParty | undefined): Move["home"] {
-  const said = parseIp(landlord?.gateway ?? "");
+export function homeIn(subnet: Prefix, recorded = ""): Move["home"] {
+  const said = parseIp(recorded);
   const isThere = said !== undefined && containsIp(subnet, said);
   const gateway = isThere ? said : ipFromNumber(subnet.family, subnet.base + 1n);
   return { subnet: formatPrefix(subnet), gateway };
@@ -145,7 +159,7 @@ function partyIn(
 }
 
 /** Of a VM, or kept for a name, as its node told of it last. What a pod has goes with the pod alone. */
-function leaseIn(entry: Entry | undefined): MovedLease | undefined {
+export function leaseIn(entry: Entry | undefined): MovedLease | undefined {
   const read = readAddress(entry?.value ?? "");
   if ("fault" in read) return undefined;
   const { state, mac: text, holderKind, expiry: until, vmID, sticky, attached } = read.value;

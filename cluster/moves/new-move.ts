@@ -3,12 +3,13 @@
 import type { Claim } from "#core/decide/keep-address.ts";
 import type { Move } from "./move-record.ts";
 import type { SeenAddress, SeenParty } from "./move-view.ts";
+import { holderName } from "./orphans.ts";
 
 export function moveBetween(
-  { move, home, lease }: SeenAddress,
+  { move, home, lease, orphan }: SeenAddress,
   from: SeenParty,
   to: SeenParty,
-  { follows, wakes, restarts }: Claim = {},
+  { follows, seen, wakes, wakesAs, restarts, unused }: Claim = {},
 ): Move {
   const begun: Move = move ?? {
     step: "releasing",
@@ -17,9 +18,11 @@ export function moveBetween(
     places: [placeOf(from)],
     home,
     ...(lease === undefined ? {} : { lease }),
-    ...(follows && { follows }),
-    ...(wakes !== undefined && { wakes }),
+    ...(follows && { follows, seen }),
+    ...(wakes !== undefined && { wakes, wakesAs }),
     ...(restarts !== undefined && { restarts }),
+    ...(unused && { unused }),
+    ...(orphan && { orphan: holderName(orphan) }),
     refused: "",
     since: new Date().toISOString(),
   };

@@ -47,7 +47,7 @@ export async function sendHome(
     return [conditions, [{ key: central.keys.single(ip) }]];
   // Where it was to go before its node let go of it matters no more.
   const move = seen.move?.step === "releasing" ? undefined : seen.move;
-  const next = moveBetween({ ...seen, move }, { ...from, machine }, to);
+  const next = moveBetween({ ...seen, move, orphan: undefined }, { ...from, machine }, to);
   const reservedFor = await nameReservedAt(central, ip);
   const ledger = new Ledger();
   ledger.fill(inheritedRecords({ known: [], setup }, 0, 0));

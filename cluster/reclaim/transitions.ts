@@ -9,6 +9,7 @@ import { BrokerError, type ErrorCode } from "#core/errors.ts";
 import { SECOND } from "#core/time.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { forgetNode, planForgetting } from "#cluster/forget-node.ts";
+import { findOrphans, orphanChanges } from "#cluster/moves/keep-vms.ts";
 import { readWithin } from "#cluster/read-addresses.ts";
 import { type NodeRecord, type Predecessor, readAddress } from "#cluster/records.ts";
 import { readBlocks } from "#cluster/registration.ts";
@@ -99,9 +100,14 @@ export class Transitions {
     return this.#advance(known, newStep("taking"));
   }
 
-  /** Until no guest can believe in a lease there, within bounds. */
+  /** Until no guest can believe in a lease there, within bounds. The node's VMs need not wait for that. */
   async rest(known: KnownSaga, { reuse, reuseAtMost }: Thresholds, now: number): Promise<boolean> {
-    const blocks = known.saga.blocks.flatMap((text) => parsePrefix(text) ?? []);
+    const { entry, saga } = known;
+    const node = entry.key.slice(this.#central.keys.reclaim().length);
+    const orphans = await findOrphans(this.#central, { node, epoch: saga.epoch });
+    for (const changes of orphanChanges(this.#central, orphans))
+      if (!(await this.#make([{ key: entry.key, is: entry.revision }], changes))) return false;
+    const blocks = saga.blocks.flatMap((text) => parsePrefix(text) ?? []);
     const ends = (await readWithin(this.#central, blocks)).map(({ value }) => {
       const read = readAddress(value);
       return "value" in read ? Date.parse(read.value.expiry) || 0 : 0;

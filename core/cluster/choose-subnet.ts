@@ -12,6 +12,8 @@ export interface ClusterRanges {
   readonly prefixLength: number;
   /** Never given to a node. */
   readonly reserved: readonly Prefix[];
+  /** Given to a node only when no other block is free. */
+  readonly spared?: readonly Prefix[];
 }
 
 /**
@@ -19,6 +21,16 @@ export interface ClusterRanges {
  * nodes that come together seldom want the same one. Undefined when none is free.
  */
 export function chooseSubnet(
+  ranges: ClusterRanges,
+  node: string,
+  taken: readonly Prefix[],
+): Prefix | undefined {
+  const { spared = [] } = ranges;
+  const others = spared.length > 0 ? firstFree(ranges, node, [...taken, ...spared]) : undefined;
+  return others ?? firstFree(ranges, node, taken);
+}
+
+function firstFree(
   { parents, prefixLength, reserved }: ClusterRanges,
   node: string,
   taken: readonly Prefix[],

@@ -12,9 +12,9 @@ export type MoveStep = (typeof MOVE_STEPS)[number];
 /**
  * What a broker says in its session that it can do; earlier releases say nothing. `routed-moves`: it has no cloud and routes single
  * addresses to other nodes. `checked-moves`: it checks why an address is fetched before it lets go. `vm-records`: it takes
- * a VM's record and reservation with its address.
+ * a VM's record and reservation with its address. `no-follow`: it fetches no address for a MAC.
  */
-export type Feature = "routed-moves" | "checked-moves" | "vm-records";
+export type Feature = "routed-moves" | "checked-moves" | "vm-records" | "no-follow";
 
 /** A machine under its name. */
 export interface Member {

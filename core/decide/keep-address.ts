@@ -10,14 +10,28 @@ import { isStatic } from "#core/ledger/static-lease.ts";
 export interface Claim {
   /** A VM with this MAC has appeared there. Anybody can send with a MAC. */
   readonly follows?: Mac | undefined;
+  /** When it appeared, on the wall clock. */
+  readonly seen?: number | undefined;
   /** The host says that a VM of this name starts there. */
   readonly wakes?: string | undefined;
+  /** That VM's MAC or Cocoon ID. */
+  readonly wakesAs?: string | undefined;
   /** The runtime attaches the Cocoon VM of this ID there. */
   readonly restarts?: string | undefined;
+  /** The node that has the address returns it to its block. */
+  readonly unused?: boolean | undefined;
 }
 
-export const isClaimed = ({ follows, wakes, restarts }: Claim): boolean =>
-  (follows ?? wakes ?? restarts) !== undefined;
+export const isClaimed = ({ follows, wakes, restarts, unused }: Claim): boolean =>
+  (follows ?? wakes ?? restarts ?? unused) !== undefined;
+
+/** Whether the address is leased or reserved for this MAC, Cocoon ID or VM name. */
+export function isHeldFor(ledger: Ledger, ip: Ip, holder: string): boolean {
+  const owner = ledger.lease(ip)?.owner;
+  if (owner?.kind === "guest" && owner.mac === holder) return true;
+  if (owner?.kind === "container" && owner.containerId === holder) return true;
+  return ledger.reservations.at(ip)?.holder.name === holder;
+}
 
 /** What the bridge knows about the address's last holder. */
 export interface HolderFacts {
@@ -32,18 +46,27 @@ export interface HolderFacts {
 export function reasonToKeep(
   ledger: Ledger,
   ip: Ip,
-  claim: Claim,
+  claim: Claim & { readonly orphan?: string | undefined },
   facts: HolderFacts,
 ): string | undefined {
   const [lease, reservation] = [ledger.lease(ip), ledger.reservations.at(ip)];
+  if (claim.unused === true)
+    return (lease ?? reservation ?? ledger.offer(ip)) === undefined
+      ? undefined
+      : "it is in use again";
   if (lease?.state === "quarantined")
     return "it is in quarantine, because another host was seen using it";
   if (reservation?.holder.kind === "floating") return "it floats between VMs of that node";
   const isLocal = reservation !== undefined && reservation.cluster !== true;
   if (isLocal && facts.isCarried !== true && (lease?.state !== "leased" || isStatic(lease)))
     return `it is reserved for ${describeHolder(reservation.holder)}: first run cocoon-net reserve --remove ${ip} there, or reserve it by name with --cluster`;
-  if (claim.wakes !== undefined && (isLocal || reservation?.holder.name !== claim.wakes))
+  // The address has returned here from a dead node, and its VM starts on a third one.
+  const isOrphan = claim.orphan !== undefined && isHeldFor(ledger, ip, claim.orphan);
+  const isNamed = isOrphan || (!isLocal && reservation?.holder.name === claim.wakes);
+  if (claim.wakes !== undefined && !isNamed)
     return `it is not reserved for VM ${claim.wakes} in the cluster`;
+  if (claim.wakes !== undefined && lease?.state !== "leased" && ledger.offer(ip) !== undefined)
+    return "its VM is starting there";
   return isClaimed(claim) ? unproven(lease, claim, facts) : undefined;
 }
 

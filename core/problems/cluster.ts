@@ -42,6 +42,12 @@ export const CLUSTER_PROBLEMS = {
     advice: "if why --cluster finds no holder of {ip} once all nodes are Ready",
     run: MOVE,
   },
+  "contested-addresses": {
+    severity: "problem",
+    what: "{ip} is in use on this node and on {other}, so neither allocates it",
+    why: "their records differ, because the store or a node's disk was restored",
+    advice: "on one of the two nodes, stop the VM or pod, and remove its lease and reservation",
+  },
   "homeless-addresses": {
     what: "outside hosts may not reach {ips}",
     why: "their traffic entered through the node of their subnet, which has left the cluster",

@@ -68,6 +68,16 @@ test("it keeps its address and the time that was left, and those on both nodes r
   const home = undo.use(await dhcpClient({ ...one, mac: MAC }));
   expect(await home.address()).toBe(ip);
   await there.ping(ip);
+
+  // A deleted VM's address returns to its block, in the cloud too.
+  await home[Symbol.asyncDispose]();
+  await two.cocoonNet("move", ip, "--to", "node-2");
+  for (let step = 0; step < 2; step++) await two.cocoonNet("leases", "--forget", ip);
+  await expect.poll(() => one.cocoonNet("nodes")).not.toContain(`${ip}/32`);
+  await one.cocoonNet("reserve", ip, "--mac", "52:54:00:c0:01:03");
+  const next = undo.use(await dhcpClient({ ...one, mac: "52:54:00:c0:01:03" }));
+  expect(await next.address()).toBe(ip);
+  await there.ping(ip);
   const refused = await one.tryCocoonNet("move", await stays.address(), "--to", "node-3");
   expect(refused.stderr).toContain("no node node-3 is registered");
   expect(await site.fake.unexpected()).toEqual([]);

@@ -197,6 +197,11 @@ test("a VM has just left for 30 s after the store was told, and not once it is b
   expect(await listed(false)).toEqual([true, true]);
   expect(await listed(true)).toEqual([false, false]);
   await listed(false);
+  // Another address of a slow evacuation leaves.
+  now += 29 * SECOND;
+  list.extend();
+  now += 29 * SECOND;
+  expect(await listed(false)).toEqual([true, true]);
   // The broker stops and starts again.
   list = startList();
   await listed(false);

@@ -55,7 +55,7 @@ test("a VM that migrates during its old broker's restart keeps its address", asy
     .toContain(`its address ${stopped.ip} is still on node-1, which has not confirmed`);
   expect(await status(two)).toContain(`VM ${mac(2)} on port port0 has no network`);
   expect(await status(two)).toContain(`cocoon-net move ${stopped.ip} --to node-2`);
-  expect(await left()).not.toContain(mac(2));
+  expect(await left()).not.toMatch(new RegExp(`"vms":{[^}]*${mac(2)}`));
   await two.cocoonNet("move", stopped.ip, "--to", "node-2");
   await expect.poll(ping).toBe(0);
   expect(await status(two)).not.toContain("has no network");

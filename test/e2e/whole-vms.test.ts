@@ -1,14 +1,18 @@
 // A VM's name, source prefixes and reservations move with its addresses.
 
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { mac } from "#test/core/lease-fixtures.ts";
 import { centralServers } from "#test/kit/central-server.ts";
+import { startCocoonDaemon } from "#test/kit/cocoon-daemon.ts";
 import { openVms } from "#test/kit/guest-wire.ts";
 import { type LocalNode, localCluster } from "#test/kit/local-cluster.ts";
 import { type RunningVm, runVm } from "#test/kit/running-vm.ts";
 import { oneOf } from "#test/kit/sweep.ts";
 
 const ROUTER = "192.0.2.1";
+const VM_ID = "ABCDEFGHIJKLMNOPQRSTUVWXYZ";
 const PREFIX = "192.168.50.0/24";
 let cluster: Awaited<ReturnType<typeof localCluster>>;
 let one: LocalNode, two: LocalNode, three: LocalNode;
@@ -55,8 +59,10 @@ test("an old lease on the new node does not keep the address from following", as
   const old = await earlier.boot(mac(3));
   earlier.unplug(mac(3));
   using vm = await runVm(three, mac(3));
-  await migrate(two, vm);
-  expect((await two.leaseOf(vm.ip))?.mac).toBe(mac(3));
+  // QEMU's RARP is the only frame.
+  vm.resumeOn(two)[Symbol.dispose]();
+  await expect.poll(() => two.leaseOf(vm.ip)).toMatchObject({ mac: mac(3) });
+  expect(await vm.reaches(ROUTER)).toBe(true);
   // The address in use moves on, and not the old one.
   await migrate(one, vm);
   expect(await one.leaseOf(old)).toBeUndefined();
@@ -77,6 +83,41 @@ test("an idle VM migrates again before it has used its address", async () => {
   vm.resumeOn(two)[Symbol.dispose]();
   await expect.poll(() => two.leaseOf(vm.ip)).toBeDefined();
   await migrate(one, vm);
+});
+
+test("a VM migrates again before its second node has asked", async () => {
+  using vm = await runVm(three, mac(9));
+  process.kill(two.broker.pid(), "SIGSTOP");
+  try {
+    vm.resumeOn(two)[Symbol.dispose]();
+    await migrate(one, vm);
+  } finally {
+    process.kill(two.broker.pid(), "SIGCONT");
+  }
+  // Each hop meets the move before it at another step.
+  for (const wait of [0, 5, 10, 20, 40]) {
+    vm.resumeOn(two)[Symbol.dispose]();
+    await delay(wait);
+    await migrate(one, vm);
+    await expect.poll(() => run(one, "leases --cluster")).toMatch(new RegExp(`${vm.ip} .*node-1`));
+  }
+  expect(await vm.reaches(ROUTER)).toBe(true);
+  expect(await two.leaseOf(vm.ip)).toBeUndefined();
+});
+
+test("a cluster reservation comes to a VM that only Cocoon names, without DHCP", async () => {
+  await using cocoon = await startCocoonDaemon(join(three.folder, "cocoond.sock"));
+  cocoon.add(VM_ID, "cache");
+  await run(one, `vm set cache --mac ${mac(10)}`);
+  await run(one, "reserve --vm cache --cluster");
+  using vm = await runVm(one, mac(10));
+  expect(await vm.reaches(ROUTER)).toBe(true);
+  vm.resumeOn(three)[Symbol.dispose]();
+  const ip = (line: string) => three.namespace.exec(["ip", ...line.split(" ")]);
+  const { ifname } = JSON.parse(await ip(`-j link show master ${three.bridge}`)).at(-1);
+  await ip(`link set ${ifname} down`);
+  await ip(`link set ${ifname} name bt${VM_ID.slice(0, 8)}-0 up`);
+  expect(await vm.reaches(ROUTER)).toBe(true);
 });
 
 test("a deleted VM's address returns to its block", async () => {

@@ -9,6 +9,7 @@ export const openFence: SelfFence = {
   lost: async () => false,
   conflict: async () => undefined,
   doubt: () => undefined,
+  contest: () => undefined,
   restored: async () => undefined,
   drain: async () => undefined,
   promise: async () => undefined,
