@@ -1,8 +1,9 @@
 // Serves a VM's DHCP request: finds its sender, asks core/decide/vm.ts, and submits the decision to the writer.
 
-import type { Ip, Mac } from "#core/address/address.ts";
+import type { Mac } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
 import { DeclineCounts } from "#core/bridge/decline-counts.ts";
+import { type GivenUp, decideDhcpDecline, decideDhcpRelease } from "#core/decide/give-up.ts";
 import { applicantOf, awaitsNamedVm, isKnownMac } from "#core/decide/guest-address.ts";
 import { type Reuse, decideReuse, reuseInPool, reuseReserved } from "#core/decide/reuse.ts";
 import { type Sender, admit, takesAddress } from "#core/decide/sender.ts";
@@ -12,7 +13,6 @@ import {
   type OfferRequest,
   addressOfGuest,
   decideBind,
-  decideDecline,
   decideGuestRelease,
   decideOffer,
   nameOfRequest,
@@ -46,7 +46,6 @@ export interface VmsOptions {
 /** Undefined for a relayed request. */
 type Port = number | undefined;
 type Eventually<Value> = Value | Promise<Value>;
-type AddressOfMac = { readonly mac: Mac; readonly ip: Ip };
 
 const SILENCE = {
   refused: "the MAC may not use this port",
@@ -118,23 +117,24 @@ export class Vms implements VmLeasing {
     }
   }
 
-  async release({ mac, ip }: AddressOfMac, port?: number): Promise<void> {
+  async release(request: GivenUp, port?: number): Promise<void> {
     const { leasing, guards } = this.#options;
-    if (this.#isFromHolder(mac, port, "release"))
+    if (this.#isFromHolder(request.mac, port, "release"))
       await leasing.submit("RELEASE", (ledger, moment) =>
-        decideGuestRelease(ledger, mac, ip, moment, "dhcp-release"),
+        decideDhcpRelease(ledger, request, moment),
       );
     guards.ports.sync();
   }
 
-  async decline({ mac, ip }: AddressOfMac, port?: number): Promise<void> {
+  async decline(request: GivenUp, port?: number): Promise<void> {
+    const { mac } = request;
     const { leasing, pool, guards } = this.#options;
     if (
       this.#isFromHolder(mac, port, "decline") &&
       this.#declines.take(mac, leasing.moment().now)
     ) {
       await leasing.submit("DECLINE", (ledger, moment) =>
-        decideDecline(ledger, pool, mac, ip, moment),
+        decideDhcpDecline(ledger, pool, request, moment),
       );
       this.dropOffer(mac);
     }

@@ -4,6 +4,7 @@ import type { Ip, Mac } from "#core/address/address.ts";
 import type {
   Attachment,
   CocoonVm,
+  Dhcp6Grant,
   GuestDetails,
   Lease,
   Owner,
@@ -78,7 +79,7 @@ function readOwnerKey(value: unknown): OwnerKey {
 }
 
 function leaseRow(lease: Lease): readonly unknown[] {
-  const { owner, attachment, guest, cocoon, adopted } = lease;
+  const { owner, attachment, guest, cocoon, adopted, dhcp6 } = lease;
   const row: unknown[] = [
     lease.ip,
     lease.pool,
@@ -96,8 +97,12 @@ function leaseRow(lease: Lease): readonly unknown[] {
     guest === undefined ? undefined : [guest.hostname, guest.clientId, guest.vmID],
   ];
   // Older releases ignore further parts.
-  if (cocoon !== undefined || adopted) row.push(cocoon && [cocoon.id, cocoon.name, cocoon.nic]);
-  if (adopted) row.push(adopted);
+  const further = [
+    cocoon && [cocoon.id, cocoon.name, cocoon.nic],
+    adopted,
+    dhcp6 && [dhcp6.duration, dhcp6.isAlone],
+  ];
+  row.push(...further.slice(0, further.findLastIndex((part) => part !== undefined) + 1));
   return row;
 }
 
@@ -145,6 +150,7 @@ interface Parts {
   guest?: GuestDetails;
   cocoon?: CocoonVm;
   adopted?: true;
+  dhcp6?: Dhcp6Grant;
 }
 
 /** Texts that most leases have in common, each in memory once instead of in each of tens of thousands of leases. */
@@ -183,6 +189,7 @@ function readLease(row: readonly unknown[]): Lease {
   if (row[14] !== null) lease.guest = readGuest(parts(row[14]));
   if ((row[15] ?? null) !== null) lease.cocoon = readVm(parts(row[15]));
   if ((row[16] ?? null) !== null) lease.adopted = oneOf(row[16], [true] as const);
+  if ((row[17] ?? null) !== null) lease.dhcp6 = readGrant(parts(row[17]));
   return isLease(lease) ? lease : refuse();
 }
 
@@ -252,6 +259,11 @@ const readVm = ([id, name, nic]: readonly unknown[]): CocoonVm => ({
   id: text(id),
   name: text(name),
   nic: number(nic),
+});
+
+const readGrant = ([duration, isAlone]: readonly unknown[]): Dhcp6Grant => ({
+  duration: number(duration),
+  isAlone: oneOf(isAlone, [true, false]),
 });
 
 function parts(value: unknown): readonly unknown[] {

@@ -3,7 +3,7 @@
 import type { Ip, Mac } from "#core/address/address.ts";
 import type { Decision, RouteChange } from "./effects.ts";
 import type { BusinessEvent, Finding, ReleaseReason } from "#core/events.ts";
-import type { Lease } from "#core/ledger/lease.ts";
+import { type Lease, dhcp6End } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { isProbe } from "#core/ledger/probe.ts";
 import { COOLING_TIME, PROBE_LIFE, STICKY_TIME } from "#core/limits.ts";
@@ -45,7 +45,8 @@ export class Draft {
       return;
     }
     const time = lease.sticky === undefined ? COOLING_TIME : STICKY_TIME;
-    this.#cool(lease, lease, now, now + time);
+    // A VM that takes another IPv4 address may still have the old one's twin.
+    this.#cool(lease, lease, now, Math.max(now + time, reason === "moved" ? dhcp6End(lease) : 0));
     this.#unbind(lease, reason);
   }
 

@@ -6,13 +6,15 @@ import type { PortVerdict } from "#core/bridge/port-table.ts";
 import type { CocoonVm, Lease } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 
-/** A VM can choose none of these facts. A relayed request has none. */
+/** A VM can choose none of these facts but the protocol. A relayed request has none. */
 export interface Sender {
   /** The MAC is not its port's first since the carrier rose. */
   readonly additional?: boolean | undefined;
   readonly cocoon?: CocoonVm | undefined;
   /** The request arrived on the port of a probe: see `isProbePort`. */
   readonly probe?: boolean | undefined;
+  /** The request came by DHCPv6. It is about the twin of the IPv4 address. */
+  readonly ipv6?: boolean | undefined;
 }
 
 export type BindMode = "selecting" | "init-reboot" | "renewing" | "rebinding" | "rapid-commit";

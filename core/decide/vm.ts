@@ -6,7 +6,7 @@ import { type Decision, unchanged } from "./effects.ts";
 import type { ReleaseReason } from "#core/events.ts";
 import { countQuarantined } from "#core/ledger/handed-over.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
-import type { GuestDetails, GuestOwner } from "#core/ledger/lease.ts";
+import { type GuestDetails, type GuestOwner, dhcp6End } from "#core/ledger/lease.ts";
 import { STATIC_POOL, isServed, leasePoolOf } from "#core/ledger/static-hosts.ts";
 import {
   COOLING_TIME,
@@ -27,7 +27,7 @@ import {
   reservedAddress,
 } from "./guest-address.ts";
 import { recordUse, rememberLabel } from "./reserve.ts";
-import { leaseFor } from "./dhcp-lease.ts";
+import { isUsedByIpv4, leaseFor } from "./dhcp-lease.ts";
 import { type Presence, type Reuse, reuseInPool, reuseReserved } from "./reuse.ts";
 import type { BindMode, Sender } from "./sender.ts";
 import { Draft } from "./decision-draft.ts";
@@ -81,12 +81,13 @@ export function offerAddress(
   mac: Mac,
   requested: Ip | undefined,
   now: Millis,
-  { additional, cocoon, probe }: Sender = {},
+  { additional, cocoon, probe, ipv6 }: Sender = {},
 ): OfferOutcome {
   ledger.offers.lapse(now);
   const reserved = reservedAddress(ledger, pool, mac, cocoon);
   const settled = addressOfGuest(ledger, pool, mac);
-  if (settled !== undefined && (reserved ?? settled) === settled)
+  const stays = ipv6 === true && settled !== undefined && isUsedByIpv4(ledger.lease(settled));
+  if (settled !== undefined && (stays || (reserved ?? settled) === settled))
     return { kind: "offer", ip: settled, shortened: false };
   const place = placeOfFamily(pool, 4);
   const own = reserved ?? preferred(ledger, pool, mac, requested);
@@ -146,18 +147,23 @@ export function decideBind(
       (lease) => [pool.name, STATIC_POOL].includes(lease.pool) && ipFamily(lease.ip) === family,
     );
   const found = ledger.foundWithMac(mac).find((lease) => lease.ip === ip);
+  const stays = request.ipv6 === true && isUsedByIpv4(held);
   const mayMove = mode === "selecting" || mode === "rapid-commit" || found !== undefined;
-  if (held !== undefined && held.ip !== ip && !mayMove) {
+  if (held !== undefined && held.ip !== ip && (stays || !mayMove)) {
     return refuse("the VM's lease is for another address");
   }
   const reserved = reservedAddress(ledger, pool, mac, request.cocoon);
   const obstacle = reserved === ip ? undefined : obstacleTo(ledger, pool, mac, ip);
   if (obstacle !== undefined) return refuse(obstacle);
   // A running VM keeps its address. It moves to a new reservation when it next starts its network.
-  const isRunning = held !== undefined && (mode === "renewing" || mode === "rebinding");
+  const isRunning = held !== undefined && (stays || mode === "renewing" || mode === "rebinding");
   if ((reserved ?? ip) !== ip && !isRunning) return refuse(`${reserved} is reserved for this VM`);
   if (request.additional === true && isOfLastTenth(ledger, pool, ip))
     return refuse("the last tenth of the pool is kept for the first MAC of each port");
+  // DHCPv6 clients renew every few minutes. Until half of the lifetime has passed, they get the rest of it without a commit.
+  const left = Math.floor((dhcp6End(held) - moment.now) / 1_000);
+  if (request.ipv6 === true && held?.ip === ip && left > seconds / 2)
+    return unchanged({ kind: "bound", ip, seconds: Math.min(left, seconds) });
   const draft = new Draft(ledger);
   // A VM that was found with two addresses shows here which one is from DHCP. It still uses the other.
   if (held !== undefined && found !== undefined)
@@ -238,12 +244,14 @@ export function decideDecline(
   const hasRoom = quarantined < sizeFor(pool, ipFamily(ip)) / QUARANTINE_SHARE;
   const rest = { ip, pool: leasePoolOf(pool, ip), mac, since: now, routed: false } as const;
   const sequence = draft.nextSequence();
+  // The VM may still have the address's twin.
+  const until = Math.max(now + (hasRoom ? QUARANTINE_TIME : COOLING_TIME), dhcp6End(lease));
   if (hasRoom) {
-    draft.put({ ...rest, sequence, state: "quarantined", owner, until: now + QUARANTINE_TIME });
+    draft.put({ ...rest, sequence, state: "quarantined", owner, until });
     draft.events.push({ event: "lease.quarantined", ip, reason: "decline" });
   } else {
     // Without an owner: the guest that declined it would be the first to get it again.
-    draft.put({ ...rest, sequence, state: "cooling", until: now + COOLING_TIME });
+    draft.put({ ...rest, sequence, state: "cooling", until });
     draft.events.push({ event: "lease.released", ip, reason: "decline", owner });
   }
   if (lease?.routed === true) draft.routes.push({ op: "delete", ip });

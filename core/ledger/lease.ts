@@ -56,6 +56,14 @@ export interface CocoonVm {
   readonly nic: number;
 }
 
+/** What DHCPv6 has granted of a guest's lease. The lease lasts until the later of the two families' ends. */
+export interface Dhcp6Grant {
+  /** Counted from the lease's `since`, so that a step of the clock shifts both. */
+  readonly duration: Millis;
+  /** The guest has not bound the IPv4 address, or has released it. */
+  readonly isAlone: boolean;
+}
+
 /** What every record of an address says. */
 interface Allocation {
   readonly ip: Ip;
@@ -70,6 +78,7 @@ interface Allocation {
   readonly cocoon?: CocoonVm;
   /** Set while a guest that was found by ARP has not asked by DHCP. Its address may be static, or leased for any time. */
   readonly adopted?: true;
+  readonly dhcp6?: Dhcp6Grant;
 }
 /** Parts that only some leases have. The others have none of them, so that any lease can be asked for them. */
 interface Without {
@@ -120,6 +129,10 @@ export const isOfContainer = (lease: Lease): lease is ContainerLease =>
   lease.state === "leased" && lease.owner.kind === "container";
 export const isOfGuest = (lease: Lease): lease is GuestLease =>
   lease.state === "leased" && lease.owner.kind === "guest";
+
+/** When the lifetime that DHCPv6 gave to the address's twin ends; 0 if it gave none. */
+export const dhcp6End = (lease: Lease | undefined): Millis =>
+  lease?.dhcp6 === undefined ? 0 : lease.since + lease.dhcp6.duration;
 
 /** Offers live in memory only and have no record. */
 export type LeaseState = Lease["state"] | "offered";
