@@ -25,6 +25,10 @@ export type DropReason =
   /** The ledger or the route failed, or a rapid commit was refused. */
   | "unbound"
   | "reply-too-long"
+  /** A DHCPv6 message or a solicitation that breaks its RFC. */
+  | "malformed"
+  /** The port did not take an IPv6 reply. */
+  | "unsent"
   | "stopping";
 
 /** A drop worth a log line. `suppressed` are the notices held back since the last one. */
@@ -48,7 +52,13 @@ const PER_GUEST = { burst: 1, perSecond: 0.1, keys: 4_096 };
 const IN_ALL = { burst: 20, perSecond: 5, keys: 1 };
 
 export class Tally implements DhcpCounters {
-  readonly received = { discover: 0, request: 0, decline: 0, release: 0, inform: 0 };
+  readonly received: Record<DhcpRequest["type"], number> & Record<string, number> = {
+    discover: 0,
+    request: 0,
+    decline: 0,
+    release: 0,
+    inform: 0,
+  };
   readonly sent = { offer: 0, ack: 0, nak: 0 };
   readonly dropped = new Map<DropReason, number>();
   readonly #onEvent: (event: DhcpEvent) => void;
@@ -58,6 +68,11 @@ export class Tally implements DhcpCounters {
 
   constructor(onEvent: (event: DhcpEvent) => void) {
     this.#onEvent = onEvent;
+  }
+
+  /** Counts a message of IPv6. Its type is absent until then. */
+  count(type: string): void {
+    this.received[type] = (this.received[type] ?? 0) + 1;
   }
 
   drop(reason: DropReason, now: Millis, mac?: Mac, detail?: string): void {

@@ -3,11 +3,12 @@
 import { asError } from "#core/errors.ts";
 import type { Ip, Mac } from "#core/address/address.ts";
 import type { Verb } from "#core/decide/effects.ts";
+import type { GivenUp } from "#core/decide/give-up.ts";
 import type { BindMode } from "#core/decide/sender.ts";
 import type { BindOutcome, BindRequest, OfferOutcome, OfferRequest } from "#core/decide/vm.ts";
 import type { Millis } from "#core/time.ts";
 import { Admission } from "./admission.ts";
-import { type DhcpCounters, type DhcpEvent, Tally } from "./counters.ts";
+import { type DhcpEvent, Tally } from "./counters.ts";
 import { type DhcpRequest, guestDetails, readRequest } from "./message.ts";
 import { type DhcpReply, encodeReply } from "./reply.ts";
 import { type Answer, type Responder, createResponder } from "./respond.ts";
@@ -22,7 +23,6 @@ export const PER_GUEST = { burst: 8, perSecond: 2, keys: 16_384 };
 export type OfferAnswer = OfferOutcome | { readonly kind: "refused" };
 /** `silent`: the request cannot be served now. The VM hears nothing and asks again. */
 export type BindAnswer = BindOutcome | { readonly kind: "silent"; readonly reason: string };
-type AddressOfMac = { readonly mac: Mac; readonly ip: Ip };
 
 /** What the server needs of the ledger. `port` is the index of the bridge port on which the request arrived. */
 export interface VmLeasing {
@@ -30,8 +30,8 @@ export interface VmLeasing {
   offer(request: OfferRequest, port?: number): OfferAnswer | Promise<OfferAnswer>;
   /** `bound`: the lease is durable, and its guards and route are in the kernel. */
   bind(request: BindRequest, port?: number): Promise<BindAnswer>;
-  release(request: AddressOfMac, port?: number): Promise<void>;
-  decline(request: AddressOfMac, port?: number): Promise<void>;
+  release(request: GivenUp, port?: number): Promise<void>;
+  decline(request: GivenUp, port?: number): Promise<void>;
   /** The VM took another server's offer. */
   abandon(request: { readonly mac: Mac }, port?: number): void;
 }
@@ -47,7 +47,7 @@ interface Arrival {
   readonly port: number | undefined;
 }
 
-const OFFER_DROPS = {
+export const OFFER_DROPS = {
   exhausted: "exhausted",
   closed: "closed",
   limited: "port-limit",
@@ -76,7 +76,8 @@ export interface DhcpServer {
   readonly name: "dhcp";
   /** Serves until the signal aborts, then waits for what it began. The socket stays open: it is the caller's. */
   run(signal: AbortSignal): Promise<void>;
-  readonly counters: DhcpCounters;
+  /** The DHCPv6 server counts here too. */
+  readonly counters: Tally;
   /** What guests are told from now on. */
   configure(settings: DhcpSettings): void;
 }

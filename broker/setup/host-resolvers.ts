@@ -1,7 +1,6 @@
 // The host's upstream resolvers, as far as a VM can reach them.
 
-import type { Ip } from "#core/address/address.ts";
-import { parseIpv4 } from "#core/dhcp-values.ts";
+import { type Family, type Ip, ipFamily, parseIp } from "#core/address/address.ts";
 import { readBoundedSync } from "#state/read-bounded.ts";
 
 const RESOLV_CONF = "/etc/resolv.conf";
@@ -13,13 +12,14 @@ const UPSTREAM_FILES = [
 const MAX_BYTES = 64 * 1024;
 /** Clients use three at most, and a reply has little room. */
 const MAX_SERVERS = 8;
+const LOCAL = /^(127\.|0\.0\.0\.0$|::|fe80:)/;
 
-/** The IPv4 servers of the first file that names one beyond loopback. */
-export function readHostResolvers(root = ""): readonly Ip[] {
+/** The family's servers in the first file that names one beyond loopback and the host's links. */
+export function readHostResolvers(root = "", family: Family = 4): readonly Ip[] {
   for (const file of [RESOLV_CONF, ...UPSTREAM_FILES]) {
     const servers = [...textOf(root + file).matchAll(/^[ \t]*nameserver[ \t]+([^\s#;]+)/gm)]
-      .flatMap(([, text = ""]) => parseIpv4(text) ?? [])
-      .filter((ip) => !ip.startsWith("127.") && ip !== "0.0.0.0");
+      .flatMap(([, text = ""]) => parseIp(text) ?? [])
+      .filter((ip) => ipFamily(ip) === family && !LOCAL.test(ip));
     if (servers.length > 0) return [...new Set(servers)].slice(0, MAX_SERVERS);
   }
   return [];

@@ -1,6 +1,7 @@
 // Opens DHCP on the bridge: the server, its socket, and the tasks that watch both.
 
 import { trustedHostName } from "#core/ledger/vm-hosts.ts";
+import { ipv6PrefixOf } from "#state/pool-ipv6.ts";
 import { type DhcpServer, type VmLeasing, createDhcpServer } from "#broker/dhcp/server.ts";
 import { dhcpRequest } from "#broker/firewall/paths.ts";
 import { createLostRequests } from "#broker/guards/lost-requests.ts";
@@ -13,7 +14,8 @@ import { openReplyTap } from "#broker/linux/packets/reply-tap.ts";
 import { openPortMtus } from "#broker/linux/port-mtu.ts";
 import { followDhcpSettings } from "#broker/setup/dhcp-settings.ts";
 import { createDhcpKeeper } from "#broker/setup/socket-keeper.ts";
-import type { Task } from "#broker/task.ts";
+import { type Task, after } from "#broker/task.ts";
+import type { SharedWithIpv4 } from "./ipv6-vms.ts";
 import type { Network } from "./network.ts";
 import type { Host } from "./open.ts";
 
@@ -42,6 +44,7 @@ export async function openDhcp(
       trouble: (error) => trouble({ kind: "dhcp-socket" }, error),
     }),
   );
+  const portMtu = opened.use(openPortMtus()).of;
   const server = createDhcpServer({
     socket: {
       receive(handler) {
@@ -56,7 +59,7 @@ export async function openDhcp(
     leasing,
     findPort: guards.findPort,
     nameOf: (mac) => trustedHostName(services.ledger, mac),
-    portMtu: opened.use(openPortMtus()).of,
+    portMtu,
     settings: settings.current(),
     now: () => clock.now(),
     random: Math.random,
@@ -79,5 +82,20 @@ export async function openDhcp(
     log: telemetry.log,
     trouble,
   });
-  return { server, keeper, rogues, tasks: [rogues, keeper, lost] };
+  const ipv6 = ipv6Task(host, { leasing, tally: server.counters, settings, portMtu });
+  return { server, keeper, rogues, tasks: [rogues, keeper, lost, ipv6] };
+}
+
+/** Waits until the node has an IPv6 prefix. */
+function ipv6Task(host: Host, shared: SharedWithIpv4): Task {
+  const { promise: hasPrefix, resolve } = Promise.withResolvers<void>();
+  const check = (): void => void (ipv6PrefixOf(host.served.recorded) && resolve());
+  host.served.onChange(check);
+  check();
+  return after(hasPrefix, {
+    name: "IPv6 for VMs",
+    async run(signal) {
+      if (!signal.aborted) await (await import("./ipv6-vms.ts")).serveIpv6(host, shared, signal);
+    },
+  });
 }

@@ -29,6 +29,11 @@ export const DHCP_PROBLEMS = {
     advice: "correct dhcp.routes, then run",
     run: RELOAD,
   },
+  "ipv6 for VMs": {
+    what: "VMs get no IPv6 address",
+    why: "the nftables rule that passes their router solicitations and DHCPv6 requests to the broker is not in force",
+    advice: "use a kernel with nftables for bridges and with nfnetlink_log",
+  },
   "hosts-file": { what: "{path} is out of date", advice: "check the disk" },
   "cluster-names": {
     what: "{path} is out of date",

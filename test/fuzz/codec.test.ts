@@ -12,7 +12,7 @@ const CONFS = 10_000;
 const SHARE = 0.5;
 
 const ran = z.object({ inputs: z.number(), past: z.number(), share: z.number(), kept: z.number() });
-const report = z.object({ packets: ran, confs: ran, covered: z.number() });
+const report = z.object({ packets: ran, ipv6: ran, confs: ran, covered: z.number() });
 
 it(`reads ${PACKETS} packets and ${CONFS} confs`, () => {
   const counts = ["--packets", String(PACKETS), "--confs", String(CONFS)];
@@ -22,10 +22,11 @@ it(`reads ${PACKETS} packets and ${CONFS} confs`, () => {
     { encoding: "utf8" },
   );
   expect(status, `${stdout}\n${stderr}`).toBe(0);
-  const { packets, confs, covered } = report.parse(JSON.parse(stdout));
+  const { packets, ipv6, confs, covered } = report.parse(JSON.parse(stdout));
   process.stdout.write(`past the first check: packets ${packets.share}, confs ${confs.share}\n`);
   expect(packets).toMatchObject({ inputs: PACKETS });
+  expect(ipv6).toMatchObject({ inputs: PACKETS / 5 });
   expect(confs).toMatchObject({ inputs: CONFS });
-  expect(Math.min(packets.share, confs.share)).toBeGreaterThanOrEqual(SHARE);
-  expect(packets.kept * confs.kept * covered).toBeGreaterThan(0);
+  expect(Math.min(packets.share, ipv6.share, confs.share)).toBeGreaterThanOrEqual(SHARE);
+  expect(packets.kept * ipv6.kept * confs.kept * covered).toBeGreaterThan(0);
 });

@@ -8,11 +8,20 @@ import { checkPacket } from "./check-packet.ts";
 import { type Call, confCorpus, makeCall } from "./confs.ts";
 import { followCoverage } from "./coverage.ts";
 import { type Ran, runGuided } from "./guided.ts";
+import { checkIpv6Packet, ipv6Corpus, makeIpv6Packet } from "./ipv6-packets.ts";
 import { minimize } from "./minimize.ts";
 import { makePacket, packetCorpus } from "./packets.ts";
 import { type Regression, keepRegression, readRegressions } from "./regressions.ts";
 
 const SCENE = { server: [10, 207, 0, 1], network: [10, 207] } as const;
+const PACKET_KINDS = {
+  packet: {
+    corpus: packetCorpus,
+    make: (random: Random, seeds: readonly Uint8Array[]) => makePacket(random, seeds, SCENE),
+    check: checkPacket,
+  },
+  ipv6: { corpus: ipv6Corpus, make: makeIpv6Packet, check: checkIpv6Packet },
+};
 
 const { values } = parseArgs({
   args: argv.slice(2),
@@ -24,35 +33,43 @@ const { values } = parseArgs({
 });
 const seed = Number(values.seed);
 for (const one of readRegressions()) {
-  if (one.kind === "packet") checkPacket(Uint8Array.from(Buffer.from(one.input, "hex")));
+  if (one.kind === "packet" || one.kind === "ipv6")
+    PACKET_KINDS[one.kind].check(Uint8Array.from(Buffer.from(one.input, "hex")));
   if (one.kind === "call") checkCall(one.input);
 }
-using coverage = await followCoverage(["/broker/dhcp/", "/broker/cni/"]);
-const packets = await fuzzPackets(randomFrom(seed), Number(values.packets));
+using coverage = await followCoverage(["/broker/dhcp/", "/broker/dhcp6/", "/broker/cni/"]);
+const packets = await fuzzPackets("packet", randomFrom(seed), Number(values.packets));
+const ipv6 = await fuzzPackets("ipv6", randomFrom(seed + 2), Math.ceil(Number(values.packets) / 5));
 const confs = await fuzzCalls(randomFrom(seed + 1), Number(values.confs));
 const report = {
   seed,
   packets: summary(packets),
+  ipv6: summary(ipv6),
   confs: summary(confs),
   covered: coverage.covered(),
 };
 stdout.write(`${JSON.stringify(report, undefined, 2)}\n`);
-if (packets.failure !== undefined || confs.failure !== undefined) exit(1);
+if ([packets, ipv6, confs].some(({ failure }) => failure !== undefined)) exit(1);
 
-async function fuzzPackets(random: Random, count: number): Promise<Ran<Uint8Array>> {
-  const seeds = [...packetCorpus];
+async function fuzzPackets(
+  kind: keyof typeof PACKET_KINDS,
+  random: Random,
+  count: number,
+): Promise<Ran<Uint8Array>> {
+  const { corpus, make, check } = PACKET_KINDS[kind];
+  const seeds = [...corpus];
   const ran = await runGuided({
     count,
     coverage,
-    make: () => makePacket(random, seeds, SCENE),
-    check: checkPacket,
+    make: () => make(random, seeds),
+    check,
     keep: (input) => seeds.push(input),
   });
   if (ran.failure !== undefined) {
-    const fails = (bytes: readonly number[]) => throws(() => checkPacket(Uint8Array.from(bytes)));
+    const fails = (bytes: readonly number[]) => throws(() => check(Uint8Array.from(bytes)));
     const least = minimize([...ran.failure.input], fails);
     tell({
-      kind: "packet",
+      kind,
       input: Buffer.from(least).toString("hex"),
       why: why(ran.failure.error),
     });

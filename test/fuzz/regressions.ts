@@ -8,7 +8,7 @@ const FOLDER = join(import.meta.dirname, "corpus/regressions");
 
 /** `input`: hexadecimal for a packet; verb, environment and conf for a call; bytes as latin-1 text for a request. */
 const regression = z.discriminatedUnion("kind", [
-  z.object({ kind: z.literal("packet"), input: z.string(), why: z.string() }),
+  z.object({ kind: z.enum(["packet", "ipv6"]), input: z.string(), why: z.string() }),
   z.object({
     kind: z.literal("call"),
     input: z.object({

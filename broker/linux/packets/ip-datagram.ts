@@ -1,5 +1,7 @@
 // IPv4 and UDP headers around a payload, checksums computed in full: guests drop what a network card was to finish.
 
+import { complement, sum } from "#broker/dhcp/checksum.ts";
+
 export const HEADERS_SIZE = 28;
 const IP_HEADER = 20;
 const UDP_HEADER = 8;
@@ -48,19 +50,4 @@ function write16(bytes: Uint8Array, at: number, value: number): void {
 function write32(bytes: Uint8Array, at: number, value: number): void {
   write16(bytes, at, value >>> 16);
   write16(bytes, at + 2, value);
-}
-
-/** The 16-bit words from `start` to `end`, added up; an odd last byte counts as a word's upper half (RFC 1071). */
-function sum(bytes: Uint8Array, start: number, end: number, initial: number): number {
-  let total = initial;
-  let at = start;
-  for (; at + 1 < end; at += 2) total += ((bytes[at] ?? 0) << 8) | (bytes[at + 1] ?? 0);
-  if (at < end) total += (bytes[at] ?? 0) << 8;
-  return total;
-}
-
-function complement(total: number): number {
-  let folded = total;
-  while (folded > 0xffff) folded = (folded & 0xffff) + (folded >>> 16);
-  return ~folded & 0xffff;
 }
