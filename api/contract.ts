@@ -104,6 +104,8 @@ export const statusAnswer = z.object({
   platform: z.string(),
   node: z.string(),
   bridge: z.string(),
+  /** CIDR notation; absent where IPv6 is off. */
+  ipv6Prefix: z.optional(z.string()),
   pool: poolStatus,
   /** Every pool, the node's first. */
   pools: z.array(poolStatus),
@@ -142,6 +144,10 @@ export const ownerAnswer = z.object({
 
 export const leaseAnswer = z.object({
   ip: z.string(),
+  /** The address's IPv6 twin, on a node with a prefix. */
+  ipv6: z.optional(z.string()),
+  /** When the lifetime ends that DHCPv6 gave to the twin. Absent if the holder has not asked. */
+  ipv6Until: z.optional(moment),
   pool: z.string(),
   /** offered, leased, cooling or quarantined. */
   state: word,
@@ -190,7 +196,9 @@ export const RECENT_TOLD = ": the recent ones are told";
 
 /** All that is known of one address, whether or not anybody holds it. */
 export const addressAnswer = z.object({
+  /** The IPv4 address, also if its twin was asked for. */
   ip: z.string(),
+  ipv6: z.optional(z.string()),
   /** The pool that it belongs to, if any. */
   pool: z.optional(z.string()),
   /** Why it is never given away: gateway, network, broadcast, outside every pool. */

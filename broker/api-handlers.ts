@@ -1,6 +1,7 @@
 // What the API answers, out of the broker's services.
 
 import { type Ip } from "#core/address/address.ts";
+import { type Twins, leaseAddress } from "#core/address/twin.ts";
 import { decideForget } from "#core/decide/detach.ts";
 import { decideLabel } from "#core/decide/label.ts";
 import { decideSetAside } from "#core/decide/set-aside.ts";
@@ -19,7 +20,14 @@ import type { SteadyClock } from "#broker/leasing/steady-clock.ts";
 import type { Leasing } from "#broker/leasing/writer.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import type { RecordedEvent, Telemetry } from "#broker/telemetry/telemetry.ts";
-import { type PortOf, type StateOf, addressView, leaseViews, poolView } from "#broker/api/views.ts";
+import {
+  type PortOf,
+  type StateOf,
+  addressView,
+  leaseViews,
+  poolView,
+  withTwin,
+} from "#broker/api/views.ts";
 
 export interface ApiHandlersOptions {
   readonly leasing: Leasing;
@@ -28,6 +36,7 @@ export interface ApiHandlersOptions {
   readonly cni: Cni;
   readonly reservations: ApiHandlers["reservations"];
   readonly pool: Pool;
+  readonly twins?: () => Twins | undefined;
   readonly telemetry: Telemetry;
   readonly health: Pick<Health, "unfit" | "notReady">;
   readonly routeStands: (ip: Ip) => Promise<boolean>;
@@ -62,8 +71,15 @@ export function createApiHandlers(options: ApiHandlersOptions): ApiHandlers {
         pools: [view],
       };
     },
-    leases: () => leaseViews(leasing.ledger, pool, clock.ahead(), options.portOf, options.stateOf),
-    async address(ip, look) {
+    *leases() {
+      const { portOf, stateOf } = options;
+      const twins = options.twins?.();
+      for (const lease of leaseViews(leasing.ledger, pool, clock.ahead(), portOf, stateOf))
+        yield withTwin(twins, lease);
+    },
+    async address(asked, look) {
+      const twins = options.twins?.();
+      const ip = twins ? leaseAddress(twins, asked) : asked;
       const lease = leasing.ledger.lease(ip);
       const usage =
         look && lease !== undefined ? ((await options.usageOf(lease)) ?? "") : undefined;
@@ -71,7 +87,10 @@ export function createApiHandlers(options: ApiHandlersOptions): ApiHandlers {
       const hasNone = lease && (isHandedOver(leasing.ledger, pool, lease) || isOfGroup(lease));
       const mac = hasNone ? undefined : lease?.mac;
       return {
-        ...addressView(leasing.ledger, pool, ip, clock.ahead(), options.portOf, options.stateOf),
+        ...withTwin(
+          twins,
+          addressView(leasing.ledger, pool, ip, clock.ahead(), options.portOf, options.stateOf),
+        ),
         route: { present, expected: lease?.state === "leased" && lease.routed },
         ...(mac === undefined ? {} : { neighbour: { mac } }),
         ...(usage === undefined ? {} : { usage }),

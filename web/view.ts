@@ -31,6 +31,7 @@ export interface Query {
 
 export interface Holder {
   readonly ip: string;
+  readonly ipv6?: string | undefined;
   readonly kind: Kind;
   readonly name: string;
   /** Chosen by the guest, so not trusted. */

@@ -1,18 +1,19 @@
 // The ledger as people and the API see it: leases, pools and single addresses. `ahead` is how far the wall clock is ahead of the ledger's.
 
 import { assignedNameOf } from "#core/ledger/lease-name.ts";
-import { type Ip, type Mac, ipToNumber } from "#core/address/address.ts";
+import { type Ip, type Mac, ip as toIp, ipFamily, ipToNumber } from "#core/address/address.ts";
 import { countQuarantined, isHandedOver } from "#core/ledger/handed-over.ts";
 import { isServed, leasePoolOf } from "#core/ledger/static-hosts.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
-import { type Lease, type Owner, describeOwner } from "#core/ledger/lease.ts";
+import { type Lease, type Owner, describeOwner, dhcp6End } from "#core/ledger/lease.ts";
 import { idleReservations } from "#core/decide/capacity.ts";
 import { describeReservation } from "#core/ledger/reservations.ts";
 import { describeLessee, isFloating, isOfGroup } from "#core/ledger/static-lease.ts";
 import { type VmState, vmNameOf } from "#core/ledger/vm.ts";
 import type { Offer } from "#core/ledger/offers.ts";
 import { isOfPool, poolSize } from "#core/space/pool.ts";
-import { formatPrefix, prefixLast } from "#core/address/prefix.ts";
+import { containsIp, formatPrefix, prefixLast } from "#core/address/prefix.ts";
+import { type Twins, twinBits, twinOf } from "#core/address/twin.ts";
 import type { Pool } from "#core/address/range.ts";
 import type { Millis } from "#core/time.ts";
 import type { AddressAnswer, LeaseAnswer, PoolStatus } from "#api/contract.ts";
@@ -53,6 +54,7 @@ function leaseView(
     sequence: lease.sequence,
     since: lease.since + ahead,
     ...(lease.until === undefined ? {} : { until: lease.until + ahead }),
+    ...(lease.dhcp6 && { ipv6Until: dhcp6End(lease) + ahead }),
     provisional: lease.provisional === true,
     ...(lease.mac === undefined || isOfGroup(lease) ? {} : { mac: lease.mac }),
     ...(guest?.hostname === undefined ? {} : { hostname: guest.hostname }),
@@ -171,6 +173,20 @@ export function addressView(
     ...(usedOn.length === 0 || lease?.state === "leased" ? {} : { usedOn }),
     ...(shown === undefined ? {} : { lease: shown }),
   };
+}
+
+/** Adds the twin of the answer's address, also to its lease. */
+export function withTwin<Answer extends Pick<AddressAnswer, "ip" | "lease">>(
+  twins: Twins | undefined,
+  answer: Answer,
+): Answer {
+  const ip = toIp(answer.ip);
+  if (twins === undefined || ipFamily(ip) !== 4) return answer;
+  // Behind a long prefix, the twin of a foreign address would be that of one of ours.
+  if (!twins.ranges.some((range) => containsIp(range, ip)) && twinBits(twins.prefix) < 32)
+    return answer;
+  const ipv6 = twinOf(twins.prefix, ip);
+  return { ...answer, ipv6, ...(answer.lease && { lease: { ...answer.lease, ipv6 } }) };
 }
 
 function exclusion(pool: Pool, ip: Ip): string {

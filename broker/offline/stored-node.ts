@@ -4,10 +4,13 @@ import type { ApiClient } from "#api/client.ts";
 import type { HistoryQuery } from "#api/history.ts";
 import type { ReservationAnswer } from "#api/reservations.ts";
 import type { Ip } from "#core/address/address.ts";
+import { leaseAddress } from "#core/address/twin.ts";
 import { Ledger } from "#core/ledger/ledger.ts";
+import { withSettings } from "#config/in-force.ts";
 import type { Config } from "#config/load.ts";
+import { twinsOf } from "#state/pool-ipv6.ts";
 import { holderView } from "#broker/api/reservation-handlers.ts";
-import { type PortOf, addressView, leaseViews } from "#broker/api/views.ts";
+import { type PortOf, addressView, leaseViews, withTwin } from "#broker/api/views.ts";
 import { holdingOf, presentHoldings } from "#broker/history/holdings.ts";
 import { readHistory } from "#broker/history/read-history.ts";
 import { poolOf, readServedPool } from "#broker/setup/node-pool.ts";
@@ -26,12 +29,16 @@ export async function readStoredNode(
   const { condition, detail, records } = (await readServedLedger(config.ledgerPath)).ledger;
   if (condition === "missing") return undefined;
   if (condition === "damaged") warn(`the ledger is damaged, so leases may be missing: ${detail}`);
-  const pool = poolOf(await readServedPool(config.poolFile));
+  const file = await readServedPool(config.poolFile);
+  const [pool, twins] = [poolOf(file), twinsOf(withSettings(file, config))];
   const ledger = new Ledger();
   ledger.fill(records);
   return {
-    leases: async () => [...leaseViews(ledger, pool, 0)],
-    address: async (ip) => ({ ...addressView(ledger, pool, ip, 0), history: [] }),
+    leases: async () => Array.from(leaseViews(ledger, pool, 0), (one) => withTwin(twins, one)),
+    async address(asked) {
+      const ip = twins ? leaseAddress(twins, asked) : asked;
+      return withTwin(twins, { ...addressView(ledger, pool, ip, 0), history: [] });
+    },
     reservations: async () =>
       Array.from(ledger.reservations.all(), (one) => holderView(ledger, one)),
     async history(query) {

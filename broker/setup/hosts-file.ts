@@ -1,5 +1,8 @@
 // Task: keeps the hosts files of the trusted VM names, for a DNS server to serve.
 
+import type { Ip } from "#core/address/address.ts";
+import type { Prefix } from "#core/address/prefix.ts";
+import { twinOf } from "#core/address/twin.ts";
 import { listFirst } from "#core/first-few.ts";
 import { type RemoteVm, clusterHosts } from "#core/ledger/cluster-hosts.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
@@ -21,6 +24,8 @@ export interface HostsFileOptions {
   readonly folder: string;
   readonly ledger: Ledger;
   readonly onCommit: (action: () => void) => void;
+  /** The node's IPv6 prefix. `isShared`: the other nodes have the same one. */
+  readonly ipv6?: () => { readonly prefix: Prefix | undefined; readonly isShared: boolean };
   readonly health: Pick<Health, "warn" | "clear">;
   /** Subscribes to the VMs of the other nodes. Without it, there is no file for the cluster. */
   readonly followCluster?: ((take: (vms: readonly RemoteVm[] | Error) => void) => void) | undefined;
@@ -48,9 +53,14 @@ export function createHostsFile(options: HostsFileOptions): Keeper {
         SHOWN,
       );
       health.warn(NAMES, colliding.length === 0 ? [] : problemOf(NAMES, { names }));
-      const isChanged = await write(path, textOf("this node's", own));
+      const { prefix, isShared = false } = options.ipv6?.() ?? {};
+      const local = new Set(own.entries.map(({ ip }) => ip));
+      const twin = (ip: Ip) =>
+        prefix && (isShared || local.has(ip)) ? twinOf(prefix, ip) : undefined;
+      const isChanged = await write(path, textOf("this node's", own, twin));
       // dnsmasq keeps an entry of both files once, and drops it when it leaves the first. It must then read the second again.
-      if (all !== undefined) await write(clusterPath, textOf("the cluster's", all), isChanged);
+      if (all !== undefined)
+        await write(clusterPath, textOf("the cluster's", all, twin), isChanged);
       if (followCluster === undefined) await removePublicFile(clusterPath);
     },
   });
@@ -68,9 +78,11 @@ export function createHostsFile(options: HostsFileOptions): Keeper {
   return keeper;
 }
 
-const textOf = (whose: string, { entries }: VmHosts): string =>
+const textOf = (whose: string, { entries }: VmHosts, twin: (ip: Ip) => Ip | undefined): string =>
   `# The trusted names of ${whose} VMs. cocoon-net replaces this file.\n` +
-  entries.map(({ ip, name }) => `${ip} ${name}\n`).join("");
+  entries
+    .flatMap(({ ip, name }) => [ip, twin(ip) ?? []].flat().map((one) => `${one} ${name}\n`))
+    .join("");
 
 /** Returns whether it replaced the file. */
 async function write(path: string, text: string, isForced = false): Promise<boolean> {

@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import { decideReleaseMac } from "#core/decide/vm-leases.ts";
 import { type BrokerError, toBrokerError } from "#core/errors.ts";
 import { problemOf } from "#core/problems/table.ts";
+import { twinsOf } from "#state/pool-ipv6.ts";
 import { createApiHandlers } from "#broker/api-handlers.ts";
 import { type MetricsListener, startMetricsListener } from "#broker/api/metrics-listener.ts";
 import { createReservationHandlers } from "#broker/api/reservation-handlers.ts";
@@ -102,6 +103,7 @@ function handlersOf(host: Host, node: ReadyNode): Parameters<typeof startApiServ
         node.cluster.membership?.moving.reservations,
       ),
       fsck: node.repair.fsck,
+      twins: () => twinsOf(host.served.recorded),
       portOf: guards.portOf,
       stateOf: (lease) => bridge.stateOf(lease),
       usageOf: (lease) =>
@@ -197,6 +199,7 @@ async function pageOf(
     ledger,
     clock,
     history,
+    twins: () => twinsOf(host.served.recorded),
     portOf: guards.portOf,
     stateOf: (lease) => bridge.stateOf(lease),
     problems,

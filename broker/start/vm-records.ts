@@ -3,6 +3,8 @@
 import type { Prefix } from "#core/address/prefix.ts";
 import { BrokerError } from "#core/errors.ts";
 import { concernsVmRecord } from "#core/ledger/record.ts";
+import { isCloud } from "#core/platforms.ts";
+import { ipv6PrefixOf } from "#state/pool-ipv6.ts";
 import type { VmHandlerOptions } from "#broker/api/vm-handlers.ts";
 import type { ClusterPart } from "./member.ts";
 import { createRouterVms } from "#broker/guards/router-vms.ts";
@@ -50,9 +52,14 @@ export function followVmRecords(host: Host, membership: ClusterPart | undefined)
     folder: config.hostsPath,
     ledger,
     onCommit,
+    ipv6: () => ({
+      prefix: ipv6PrefixOf(served.recorded),
+      isShared: !isCloud(served.recorded.platform),
+    }),
     health,
     followCluster: config.clusterNames ? membership?.followVmNames : undefined,
   });
+  served.onChange(() => hostsFile.touch());
   return [routers, hostsFile];
 }
 

@@ -2,7 +2,8 @@
 
 import type { Holding } from "#api/history.ts";
 import type { Problem } from "#api/problems.ts";
-import { parseIp } from "#core/address/address.ts";
+import { parseIp, withoutLength } from "#core/address/address.ts";
+import { type Twins, leaseAddress } from "#core/address/twin.ts";
 import type { Pool } from "#core/address/range.ts";
 import type { Lease } from "#core/ledger/lease.ts";
 import { isOfGroup, lesseeInWords } from "#core/ledger/static-lease.ts";
@@ -10,7 +11,7 @@ import type { Ledger } from "#core/ledger/ledger.ts";
 import { describeHolder } from "#core/ledger/reservations.ts";
 import type { Millis } from "#core/time.ts";
 import { isHandedOver } from "#core/ledger/handed-over.ts";
-import { type PortOf, type StateOf, nameOf, poolView } from "#broker/api/views.ts";
+import { type PortOf, type StateOf, nameOf, poolView, withTwin } from "#broker/api/views.ts";
 import type { History } from "#broker/history/history.ts";
 import { mapAddresses } from "#web/address-maps.ts";
 import { sharedResults } from "#web/shared-results.ts";
@@ -26,6 +27,7 @@ export interface NodeSource {
   readonly name: string;
   readonly pool: Pool;
   readonly ledger: Ledger;
+  readonly twins?: () => Twins | undefined;
   readonly clock: { now(): Millis; ahead(): Millis };
   readonly history: Pick<History, "query" | "forecast">;
   readonly portOf: PortOf;
@@ -77,7 +79,10 @@ export function nodeView(source: NodeSource): (query: Query) => Promise<View> {
       .toReversed();
   }
 
-  return async (query) => {
+  return async (asked) => {
+    const twins = source.twins?.();
+    const sought = parseIp(withoutLength(asked.find));
+    const query = twins && sought ? { ...asked, find: leaseAddress(twins, sought) } : asked;
     const { size, leased, free } = poolView(ledger, pool);
     const mapped = await maps(JSON.stringify([query.at ?? commits, size, query]), () =>
       mapOf(query),
@@ -89,6 +94,7 @@ export function nodeView(source: NodeSource): (query: Query) => Promise<View> {
     const forecast = history.forecast();
     return {
       ...mapped,
+      addresses: withTwins(twins, mapped.addresses),
       title: source.name,
       now: clock.now() + clock.ahead(),
       summary: `${leased} of ${size} addresses leased, ${free} free; ${forecast.text}.`,
@@ -100,6 +106,12 @@ export function nodeView(source: NodeSource): (query: Query) => Promise<View> {
     };
   };
 }
+
+const withTwins = (twins: Twins | undefined, addresses: Addresses): Addresses => ({
+  ...addresses,
+  rows: addresses.rows.map((row) => withTwin(twins, row)),
+  selected: addresses.selected && withTwin(twins, addresses.selected),
+});
 
 function* holdersOf({ ledger, pool, clock, portOf, stateOf }: NodeSource): Iterable<Holder> {
   const ahead = clock.ahead();

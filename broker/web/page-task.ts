@@ -4,6 +4,7 @@ import { imagePod } from "#config/pod-access.ts";
 import type { WebListener } from "#config/web-settings.ts";
 import { parseIp } from "#core/address/address.ts";
 import { containsIp } from "#core/address/prefix.ts";
+import { leaseAddress } from "#core/address/twin.ts";
 import { withKubectlHints } from "#core/daemon-set-hints.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import { type ReportTrouble, whileItLasts } from "#broker/problems.ts";
@@ -43,8 +44,9 @@ export function createPageTask(
 }
 
 /** A link-local peer counts as a guest: every guest has such an address. */
-function isGuest({ pool, ledger }: NodeSource, address: string): boolean {
-  const ip = parseIp(address);
+function isGuest({ pool, ledger, twins }: NodeSource, address: string): boolean {
+  const [peer, known] = [parseIp(address), twins?.()];
+  const ip = peer && known ? leaseAddress(known, peer) : peer;
   if (ip === undefined || /^(fe[89ab].:|169\.254\.)/.test(ip)) return true;
   return (
     ledger.lease(ip) !== undefined ||

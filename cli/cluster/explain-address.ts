@@ -3,6 +3,7 @@
 import type { Command } from "commander";
 import { type Ip, parseIp } from "#core/address/address.ts";
 import { containsIp, formatPrefix } from "#core/address/prefix.ts";
+import { leaseAddress } from "#core/address/twin.ts";
 import { isStatic } from "#core/ledger/static-lease.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { type FoundAddress, findAddress } from "#cluster/find-address.ts";
@@ -14,6 +15,7 @@ import { tellNonsense } from "#cli/nonsense-text.ts";
 import { showAnswer } from "#cli/output.ts";
 import { formatPairs } from "#cli/text-table.ts";
 import { relative } from "#cli/time-text.ts";
+import { readClusterTwins, twinIn } from "./cluster-twins.ts";
 import { findName } from "./explain-name.ts";
 
 export async function explainInCluster(
@@ -46,6 +48,7 @@ export async function explainInCluster(
 }
 
 interface Explained extends FoundAddress {
+  readonly ipv6: Ip | undefined;
   readonly plan: readonly PlanEntry[];
   /** The cluster's range that contains the address. */
   readonly range: string | undefined;
@@ -53,7 +56,9 @@ interface Explained extends FoundAddress {
   readonly reservedFor: string | undefined;
 }
 
-async function explain(central: CentralStore, ip: Ip): Promise<Explained> {
+async function explain(central: CentralStore, asked: Ip): Promise<Explained> {
+  const twins = await readClusterTwins(central);
+  const ip = twins ? leaseAddress(twins, asked) : asked;
   const [found, plan, [entry], reservedFor] = await Promise.all([
     findAddress(central, ip),
     planAround(central, ip),
@@ -63,7 +68,13 @@ async function explain(central: CentralStore, ip: Ip): Promise<Explained> {
   const config = readClusterConfig(entry?.value ?? "");
   const range =
     "value" in config ? config.value.parents.find((one) => containsIp(one, ip)) : undefined;
-  return { ...found, plan, range: range && formatPrefix(range), reservedFor };
+  return {
+    ...found,
+    ipv6: twinIn(twins, ip),
+    plan,
+    range: range && formatPrefix(range),
+    reservedFor,
+  };
 }
 
 function forPrograms(explained: Explained): object {
@@ -116,6 +127,7 @@ function forPeople(found: Explained, now: number): string {
   const isEndless = isStatic({ state: "leased", until: Date.parse(lease?.expiry ?? "") });
   const pairs: readonly (readonly [string, string | undefined])[] = [
     ["address", ip],
+    ["ipv6", found.ipv6],
     ["conflict", conflict],
     ...found.plan.map(planPair),
     ["cluster", found.plan.length === 0 ? undefined : found.range],

@@ -16,6 +16,7 @@ import { tellNonsense } from "#cli/nonsense-text.ts";
 import { isForPrograms, showAnswer } from "#cli/output.ts";
 import { formatTable } from "#cli/text-table.ts";
 import { relative } from "#cli/time-text.ts";
+import { readClusterTwins, twinIn } from "./cluster-twins.ts";
 
 export interface ClusterOptions {
   readonly cluster?: true;
@@ -32,19 +33,27 @@ export async function listOfCluster(
 ): Promise<void> {
   const central = await context.store(await lenientConfig(context, command));
   await using _store = central.store;
+  const twins = await readClusterTwins(central);
   const words = meaningsOf(search?.toLowerCase() ?? "");
   const matches = (lease: SeenAddress): boolean =>
     (state === undefined || lease.state === state) &&
-    [lease.ip, lease.name, lease.holder, lease.mac, lease.vmID].some((text) =>
-      words.some((word) => text?.toLowerCase().includes(word)),
-    );
+    [
+      lease.ip,
+      search && twinIn(twins, lease.ip),
+      lease.name,
+      lease.holder,
+      lease.mac,
+      lease.vmID,
+    ].some((text) => words.some((word) => text?.toLowerCase().includes(word)));
   const page: AddressPage = await context.terminal.progress("reading the addresses", () => {
     if (node !== undefined) return readAddressesOf(central, node);
     return search === undefined
       ? readAddressPage(central, after)
       : searchPages(central, matches, after);
   });
-  const leases = page.addresses.filter(matches);
+  const leases = page.addresses
+    .filter(matches)
+    .map((lease) => ({ ...lease, ipv6: twinIn(twins, lease.ip) }));
   const { next } = page;
   await showAnswer(context, command, { leases, ...(next === undefined ? {} : { next }) }, (wide) =>
     clusterTable(leases, wide, context.now()),
@@ -79,7 +88,12 @@ async function searchPages(
   return found;
 }
 
-function clusterTable(leases: readonly SeenAddress[], wide: boolean, now: number): string {
+function clusterTable(
+  leases: readonly (SeenAddress & { readonly ipv6: string | undefined })[],
+  wide: boolean,
+  now: number,
+): string {
+  const hasIpv6 = leases.some(({ ipv6 }) => ipv6 !== undefined);
   const time = (text: string): string => {
     const at = Date.parse(text);
     return Number.isNaN(at) ? "-" : relative(at, now);
@@ -94,6 +108,7 @@ function clusterTable(leases: readonly SeenAddress[], wide: boolean, now: number
       "UNTIL",
       ...(wide ? ["EPOCH", "MAC", "VM"] : []),
       "NAME",
+      ...(hasIpv6 ? ["IPV6"] : []),
     ],
     leases.map((lease) => [
       lease.ip,
@@ -106,6 +121,7 @@ function clusterTable(leases: readonly SeenAddress[], wide: boolean, now: number
         : time(lease.expiry),
       ...(wide ? [String(lease.epoch), lease.mac || "-", lease.vmID || "-"] : []),
       lease.name ?? "-",
+      ...(hasIpv6 ? [lease.ipv6 ?? "-"] : []),
     ]),
   );
 }

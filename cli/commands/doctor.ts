@@ -12,7 +12,7 @@ import { pathsInWords } from "#cli/doctor/paths-text.ts";
 import { outputOption, showAnswer } from "#cli/output.ts";
 import { addSettings } from "#cli/setting-options.ts";
 import { BrokerError } from "#core/errors.ts";
-import { subjectOf } from "./why.ts";
+import { subjectOf, withoutTwin } from "./why.ts";
 import type { Finding } from "#core/problems/finding.ts";
 
 const MAX_WATCH_SECONDS = 60;
@@ -108,7 +108,8 @@ async function testTraffic(
         return checkTraffic(config, client, to, others);
       }
       const { checkSubject } = await import("#cli/doctor/traffic/check-subject.ts");
-      return checkSubject(config, client, { subject, to, watch: seconds, signal });
+      const known = await withoutTwin(client, subject);
+      return checkSubject(config, client, { subject: known, to, watch: seconds, signal });
     },
   );
   signal.throwIfAborted();

@@ -3,7 +3,7 @@
 import { Command, Option } from "commander";
 import type { ApiClient } from "#api/client.ts";
 import type { LeaseAnswer } from "#api/contract.ts";
-import { parseMac, withoutLength } from "#core/address/address.ts";
+import { ipFamily, parseIp, parseMac, withoutLength } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { ClusterOptions } from "#cli/cluster/list-leases.ts";
 import type { Context } from "#cli/context.ts";
@@ -138,8 +138,10 @@ async function label(context: Context, command: Command, text: string): Promise<
   await say(context, command, answer, `${ip}, held by ${owner}, is ${vmID || "now unnamed"}`);
 }
 
-/** A MAC stands for the address that is leased to it. */
+/** A MAC stands for the address that is leased to it, and a twin for its IPv4 address. */
 async function addressOf(client: ApiClient, text: string): Promise<string> {
+  const address = parseIp(withoutLength(text));
+  if (address !== undefined && ipFamily(address) === 6) return (await client.address(address)).ip;
   const mac = parseMac(text);
   if (mac === undefined) return withoutLength(text);
   const held = (await client.leases()).filter((one) => one.mac === mac && one.state === "leased");

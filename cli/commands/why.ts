@@ -5,7 +5,14 @@ import type { AddressAnswer, RecordedEvent } from "#api/contract.ts";
 import { type HistoryAnswer, type HistoryQuery, isAbout } from "#api/history.ts";
 import type { Problem } from "#api/problems.ts";
 import type { NodeReader } from "#broker/offline/stored-node.ts";
-import { ip as toIp, meaningsOf, parseIp, parseMac, withoutLength } from "#core/address/address.ts";
+import {
+  ip as toIp,
+  ipFamily,
+  meaningsOf,
+  parseIp,
+  parseMac,
+  withoutLength,
+} from "#core/address/address.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import { shellWord } from "#core/shell-word.ts";
 import type { Config } from "#config/load.ts";
@@ -87,7 +94,7 @@ export function whyCommand(context: Context): Command {
         context,
         command,
         { ...question, hasStore: config.store !== undefined },
-        (await hasLeft(config, subject)) && at === undefined
+        (await hasLeft(config, found.address?.ip ?? subject)) && at === undefined
           ? {
               ...found,
               notes: [`Moved to another node. Next: cocoon-net why --cluster ${subject}`],
@@ -134,7 +141,17 @@ async function problemsNow(
   }
 }
 
-async function explain(node: NodeReader, question: Question, bridge: string): Promise<Explanation> {
+/** The history knows a twin by its IPv4 address. */
+export async function withoutTwin(
+  node: Pick<NodeReader, "address">,
+  subject: string,
+): Promise<string> {
+  const ip = parseIp(subject);
+  return ip !== undefined && ipFamily(ip) === 6 ? (await node.address(ip)).ip : subject;
+}
+
+async function explain(node: NodeReader, asked: Question, bridge: string): Promise<Explanation> {
+  const question = { ...asked, subject: await withoutTwin(node, asked.subject) };
   const ip = parseIp(question.subject);
   if (question.at !== undefined) return node.history(question);
   if (ip === undefined) {
@@ -189,6 +206,7 @@ async function show(
   // A problem may name only the MAC or the port of a VM that was asked for by its name.
   const aliases = [
     ...meaningsOf(subject),
+    ...current.flatMap(({ ip, ipv6 }) => (ipv6 === undefined ? [] : [ip, ipv6])),
     ...(address === undefined ? [holdings.at(-1)?.mac] : []),
     ...present.flatMap(({ mac, port }) => [mac, port]),
   ];

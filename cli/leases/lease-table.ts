@@ -47,6 +47,7 @@ export function selectLeases(
     .filter((lease) =>
       [
         lease.ip,
+        lease.ipv6,
         nameOf(lease),
         lease.hostname,
         lease.owner,
@@ -64,10 +65,12 @@ export const forPrograms = (lease: LeaseAnswer): object => ({
   ...lease,
   since: rfc3339(lease.since),
   ...(lease.until === undefined ? {} : { until: rfc3339(lease.until) }),
+  ...(lease.ipv6Until === undefined ? {} : { ipv6Until: rfc3339(lease.ipv6Until) }),
 });
 
 /** Scripts read these columns by position: new ones go at the end. */
 export function fullTable(leases: readonly LeaseAnswer[], wide: boolean, now: Millis): string {
+  const hasIpv6 = leases.some(({ ipv6 }) => ipv6 !== undefined);
   return formatTable(
     [
       "IP",
@@ -77,6 +80,7 @@ export function fullTable(leases: readonly LeaseAnswer[], wide: boolean, now: Mi
       "UNTIL",
       ...(wide ? ["POOL", "SEQUENCE", "MAC", "NAME", "ROUTED", "PORT"] : ["NAME"]),
       "VM",
+      ...(hasIpv6 ? ["IPV6"] : []),
     ],
     leases.map((lease) => [
       lease.ip,
@@ -95,16 +99,19 @@ export function fullTable(leases: readonly LeaseAnswer[], wide: boolean, now: Mi
           ]
         : [nameOf(lease) ?? "-"]),
       lease.vmState ?? "-",
+      ...(hasIpv6 ? [lease.ipv6 ?? "-"] : []),
     ]),
   );
 }
 
 /** Names first. To fit the width, long names lose their middle, and then the last columns go. */
 export function screenTable(leases: readonly LeaseAnswer[], columns: number, now: Millis): string {
-  const header = ["NAME", "IP", "STATE", "KIND", "SINCE", "VM"];
+  const hasIpv6 = leases.some(({ ipv6 }) => ipv6 !== undefined);
+  const header = ["NAME", "IP", ...(hasIpv6 ? ["IPV6"] : []), "STATE", "KIND", "SINCE", "VM"];
   const rows = leases.map((lease) => [
     nameOf(lease) ?? lease.ownerParts?.containerId?.slice(0, 12) ?? lease.mac ?? "-",
     lease.ip,
+    ...(hasIpv6 ? [lease.ipv6 ?? "-"] : []),
     lease.provisional ? "unconfirmed" : lease.state,
     kindOf(lease),
     relative(lease.since, now),

@@ -13,6 +13,7 @@ export function addressText(answer: AddressAnswer, now: number, port?: PortFacts
   const { lease, route, neighbour } = answer;
   const pairs: (readonly [string, string])[] = [
     ["address", answer.ip],
+    ...(answer.ipv6 === undefined ? [] : [["ipv6", answer.ipv6] as const]),
     ["pool", answer.pool ?? "none"],
     [
       "state",
@@ -32,6 +33,11 @@ export function addressText(answer: AddressAnswer, now: number, port?: PortFacts
       pairs.push(["until", "no end (static)"]);
     else if (lease.until !== undefined)
       pairs.push(["until", `${relative(lease.until, now)} (${rfc3339(lease.until)})`]);
+    if (lease.ipv6Until !== undefined)
+      pairs.push([
+        "dhcpv6",
+        `ends ${relative(lease.ipv6Until, now)} (${rfc3339(lease.ipv6Until)})`,
+      ]);
     if (lease.provisional)
       pairs.push(["delivery", "not confirmed: kept until its container is known to be gone"]);
     if (lease.attachment?.podName !== undefined)

@@ -238,6 +238,11 @@ export const TRAFFIC_PROBLEMS = {
     why: "this node does not route {block} through {node} ({address}): its route is {route}",
     advice: "status says why; also check that the cluster's setting routes is on",
   },
+  "path/ipv6": {
+    ...FAILS,
+    why: "no traced rule dropped it, and the node's route to {to} is: {route}",
+    advice: "check that route, the bridge's IPv6 addresses, and the rules of legacy ip6tables",
+  },
   "path/unexplained": {
     ...FAILS,
     why: "no rule, filter, route or setting that can be read explains it",

@@ -141,3 +141,15 @@ test.each([
   const { code, out } = await running;
   expect([code, out]).toEqual([0, expect.stringMatching(line)]);
 });
+
+test("with a prefix, leases --cluster and why --cluster know both addresses", async () => {
+  await run("cluster edit --ipv6-prefix fd00:1::/112");
+  expect((await run("leases --cluster fd00:1::a05")).out).toMatch(
+    /NAME +IPV6\n10\.1\.10\.5 .* fd00:1::a05\n$/,
+  );
+  expect(JSON.parse((await run("why fd00:1::a05 --cluster -o json")).out)).toMatchObject({
+    ip: "10.1.10.5",
+    ipv6: "fd00:1::a05",
+    lease: { node: "b" },
+  });
+});

@@ -54,6 +54,7 @@ export function HolderTable({
                   <a class="mono" href="#details" onClick={() => select(row.ip)}>
                     {row.ip}
                   </a>
+                  {row.ipv6 && <div class="mono quiet">{row.ipv6}</div>}
                 </td>
                 <td>{KIND_NAMES[row.kind]}</td>
                 <td class="wide">{row.place}</td>
@@ -86,6 +87,7 @@ export function Details({
   const cell = maps.map(({ first, cells }) => cells[ipv4Number(ip) - first]).find(Boolean);
   const facts = {
     Address: ip,
+    IPv6: holder?.ipv6,
     State: KIND_NAMES[holder?.kind ?? kindOf(cell)],
     MAC: holder?.mac,
     On: holder?.place,

@@ -16,7 +16,7 @@ import { type Headers, headersInBytes } from "./packet.ts";
 
 /** Selects the packets that have the value at this place, counted from the network header. */
 export interface Mark {
-  readonly type: "ip" | "arp";
+  readonly type: "ip" | "ip6" | "arp";
   readonly offset: number;
   readonly bytes: 2 | 4;
   readonly value: number;
@@ -33,7 +33,7 @@ export interface Capture extends Disposable {
   read(): readonly Captured[];
 }
 
-export const ETHER_TYPES = { ip: 0x0800, arp: 0x0806 } as const;
+export const ETHER_TYPES = { ip: 0x0800, ip6: 0x86dd, arp: 0x0806 } as const;
 const PACKET_OUTGOING = 4;
 /** The longest IP header, and the TCP header up to its flags. */
 const SNAP_BYTES = 76;

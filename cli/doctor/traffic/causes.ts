@@ -11,13 +11,14 @@ import {
   untracked,
 } from "#broker/linux/host-settings.ts";
 import { type LinkFacts, linesFrom } from "#broker/linux/link-facts.ts";
-import { parseIp } from "#core/address/address.ts";
+import { ipFamily, parseIp } from "#core/address/address.ts";
 import type { Report } from "#core/problems/row.ts";
 import { problemOf } from "#core/problems/table.ts";
+import { ipv6Suspects } from "./ipv6-suspects.ts";
 import { type Flow, type Journey, type Observation, journeyOf, stepsOf } from "./journey.ts";
 import type { PeerGateway } from "./paths.ts";
 import {
-  type Suspicion,
+  type Suspect,
   filters,
   ipsecPolicy,
   linkState,
@@ -43,8 +44,6 @@ export interface Cause extends Report {
 const SETTING_RULES = /table (?:inet cocoon-net\S*|[^,]+, chain COCOON-NET)/;
 /** Statements that change where a packet or its reply goes. */
 const CHANGES = /\b(?:[sd]nat|redirect|tproxy|set|TTL|NETMAP|NFQUEUE|fwd|dup)\b/i;
-
-type Suspect = () => Suspicion | Report | undefined;
 
 const ruleText = ({ table, chain, rule }: TracedRule): string =>
   `table ${table}, chain ${chain}: ${rule}`;
@@ -76,11 +75,17 @@ export async function findCause(flow: Flow, seen: Observation, peer?: PeerGatewa
   }
   const route = await routeOf(lost, seen.bridge);
   const suspects =
-    isAnswerMissing || peer !== undefined ? await silence(request, reply, route, seen, peer) : [];
+    ipFamily(flow.from.ip) === 6
+      ? ipv6Suspects(lost, route, seen)
+      : [
+          ...(isAnswerMissing ? [] : suspectsOf(lost, route, seen)),
+          ...(isAnswerMissing || peer !== undefined
+            ? await silence(request, reply, route, seen, peer)
+            : []),
+        ];
   const guest = [flow.from, flow.to].find(({ kind }) => kind === "guest");
   let found = misled || (guest && (await ownAddress(guest.ip)));
-  for (const suspect of [...(isAnswerMissing ? [] : suspectsOf(lost, route, seen)), ...suspects])
-    found ??= await suspect();
+  for (const suspect of suspects) found ??= await suspect();
   found ??= problemOf("path/unexplained");
   const last = stepsOf(lost).at(-1)?.replace(/ \(.*/, "");
   const where =

@@ -29,13 +29,14 @@ const REMOTE_MAC = macFromBytes(Buffer.of(2, 0, 0, 0, 0, 1));
 export interface GuestNetwork {
   readonly bridge: LinkFacts;
   readonly gateway: Ip;
+  readonly twins?: { readonly guest: Ip; readonly gateway: Ip } | undefined;
   readonly target: Remote | undefined;
   /** The node translates guests' addresses. */
   readonly usesNat: boolean;
 }
 
 interface Probe extends Flow {
-  readonly names: { readonly from: string; readonly to: string };
+  readonly names: { readonly from: string; readonly to: string; readonly family?: 6 };
 }
 
 export async function checkGuest(
@@ -69,7 +70,7 @@ export async function checkGuest(
   };
   const send = (probe: Probe, flag?: "reset"): Promise<unknown> | void => {
     const injector = injectorOf(probe);
-    const own = { namespace: nodeNamespace, ip: gateway, mtu: bridge.mtu };
+    const own = { namespace: nodeNamespace, ip: probe.from.ip, mtu: bridge.mtu };
     if (injector === undefined)
       return exchange(own, probe.to, { protocol: "icmp", port: probe.port }, 0);
     if (!(injector instanceof Error))
@@ -109,7 +110,7 @@ export async function checkGuest(
 
 function probesOf(
   guest: RunningGuest,
-  { bridge, gateway, target }: GuestNetwork,
+  { bridge, gateway, target, twins }: GuestNetwork,
   uplink: string | undefined,
 ): readonly Probe[] {
   const ends = {
@@ -131,6 +132,17 @@ function probesOf(
     ...more,
   });
   const held = { protocol: "tcp", serverPort: HTTPS, isHeld: true } as const;
+  // IPv6 has no identification field, so an injected ping is recognised by its identifier.
+  const overIpv6 = (one: Probe): readonly Probe[] => {
+    if (twins === undefined) return [];
+    const twin = (end: End): End => ({
+      ...end,
+      ip: end.kind === "guest" ? twins.guest : twins.gateway,
+    });
+    const name = (text: string): string => (text === guest.ip ? twins.guest : text);
+    const names = { from: name(one.names.from), to: name(one.names.to), family: 6 } as const;
+    return [{ ...one, names, from: twin(one.from), to: twin(one.to), isInjected: false }];
+  };
   return [
     probe("guest", "gateway", { protocol: "arp", port: ARP_PORT, isInjected: false }),
     probe("guest", "gateway", {}),
@@ -140,6 +152,7 @@ function probesOf(
       ? probe("guest", "outside", held)
       : probe("guest", "target", { protocol: "tcp", serverPort: target.port ?? 0 }),
     ...(target === undefined && uplink !== undefined ? [probe("outside", "guest", held)] : []),
+    ...[probe("guest", "gateway", {}), probe("node", "guest", {})].flatMap(overIpv6),
   ];
 }
 
@@ -211,7 +224,7 @@ async function unsent(
   const request = journeyOf(seen, probe, false);
   const fault =
     (await portState(guest.port, bridge)) ??
-    (probe.protocol === "arp"
+    (probe.protocol === "arp" || probe.names.family === 6
       ? undefined
       : await untracedRule(filterPath(request, await routeOf(request, seen.bridge)), false));
   const what = `${describeExchange(probe)} was not sent (${error.message})`;

@@ -4,7 +4,7 @@ import type { ApiClient } from "#api/client.ts";
 import { readLinks } from "#broker/linux/link-facts.ts";
 import { gatewayOf, managesIptables, readServedPool } from "#broker/setup/node-pool.ts";
 import type { Config } from "#config/load.ts";
-import { ip as toIp, ipFamily } from "#core/address/address.ts";
+import { ip as toIp, ipFamily, parseIp } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
 import { shellWord } from "#core/shell-word.ts";
 import { checkGuest } from "./check-guest.ts";
@@ -30,6 +30,10 @@ export async function checkSubject(
   test: SubjectTest,
 ): Promise<readonly PathFinding[]> {
   const target = test.to === undefined ? undefined : await resolveTarget(test.to);
+  if (target !== undefined && ipFamily(target.ip) === 6)
+    throw new BrokerError("invalid-request", "a subject is tested towards an IPv4 server only", {
+      hint: `to test from temporary guests: cocoon-net doctor --to ${shellWord(test.to ?? "")}`,
+    });
   const [status, file, links] = await Promise.all([
     client.status(),
     readServedPool(config.poolFile),
@@ -43,9 +47,14 @@ export async function checkSubject(
   const guests = await guestsOf(client, test, bridge.ifname);
   const findings: PathFinding[] = [];
   for (const guest of guests) {
+    const gateway = gatewayOf(file, guest.ip);
+    const [own, router] = await Promise.all(
+      [guest.ip, gateway].map(async (ip) => parseIp((await client.address(ip)).ipv6 ?? "")),
+    );
     const network = {
       bridge,
-      gateway: gatewayOf(file, guest.ip),
+      gateway,
+      twins: own && router && { guest: own, gateway: router },
       target,
       usesNat: managesIptables(file, config),
     };

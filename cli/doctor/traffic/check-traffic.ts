@@ -15,7 +15,7 @@ import { containerNetwork } from "#conflist/conflist.ts";
 import { chooseGuestChecks } from "#conflist/guest-checks.ts";
 import { containerConfFolder, pluginFolders } from "#conflist/plugin-folders.ts";
 import { MAX_CONFLIST_BYTES } from "#conflist/write.ts";
-import { type Ip, ip as toIp, parseIp } from "#core/address/address.ts";
+import { type Ip, ip as toIp, ipFamily, parseIp } from "#core/address/address.ts";
 import { parsePrefix } from "#core/address/prefix.ts";
 import { BrokerError, asError, hasCode, toBrokerError } from "#core/errors.ts";
 import { SECOND } from "#core/time.ts";
@@ -23,6 +23,7 @@ import type { PoolFile } from "#state/pool-file.ts";
 import { readBounded } from "#state/read-bounded.ts";
 import { NoDhcpAnswer } from "./dhcp-client.ts";
 import type { Endpoint, Remote } from "./exchange.ts";
+import { overIpv6 } from "./ipv6-paths.ts";
 import { nodeNamespace } from "./namespace.ts";
 import {
   type BlockingSettings,
@@ -69,22 +70,43 @@ export async function checkTraffic(
       ({ lease }) => lease?.state === "leased",
       () => false,
     );
+  const twins = new Map<Ip, Ip | undefined>();
+  for (const gateway of gateways)
+    twins.set(gateway, parseIp((await client.address(gateway)).ipv6 ?? ""));
+  const hasIpv6 = twins.get(file.gateway) !== undefined;
+  const isIpv6Target = target !== undefined && ipFamily(target.ip) === 6;
+  if (isIpv6Target && !hasIpv6)
+    throw new BrokerError("invalid-request", `--to ${to}: this node has no IPv6 prefix`, {
+      hint: "name an IPv4 server",
+    });
 
   await using attached = new AsyncDisposableStack();
-  const probes = await attachProbes(config, { bridge, mtu, gateways, isLeased }, free, attached);
+  const probes = await attachProbes(
+    config,
+    { bridge, mtu, gateways, hasIpv6, isLeased },
+    free,
+    attached,
+  );
   const resolve = (name: PathName): Path | PathFinding => {
     const node = (guest: Endpoint | Absence) =>
       "ip" in guest ? { namespace: nodeNamespace, ip: gatewayOf(file, guest.ip), mtu } : guest;
-    const far = name.to === "gateway" || name.to === "target" ? undefined : probes[name.to];
-    const source = name.from === "node" ? node(far ?? probes.vm) : probes[name.from];
+    const probe = name.to === "gateway" || name.to === "target" ? undefined : probes[name.to];
+    const source = name.from === "node" ? node(probe ?? probes.vm) : probes[name.from];
     if (!("ip" in source)) return { ...pathFinding(name, source.result, ""), ...source };
-    const destination = far ??
+    const destination = probe ??
       (name.to === "target" ? target : undefined) ?? { ip: gatewayOf(file, source.ip) };
     if (!("ip" in destination))
       return { ...pathFinding(name, destination.result, ""), ...destination };
     return { ...name, source, destination, gateway: gatewayOf(file, source.ip) };
   };
-  const rows = [...LOCAL_PATHS, ...(target === undefined ? [] : TARGET_PATHS)].map(resolve);
+  const [local, far] = [LOCAL_PATHS.map(resolve), target ? TARGET_PATHS.map(resolve) : []];
+  const twinned = (row: Path | PathFinding) =>
+    "source" in row ? overIpv6(row, (ip) => twins.get(ip) ?? ip) : row;
+  const rows = [
+    ...local,
+    ...(isIpv6Target ? far.map(twinned) : far),
+    ...(hasIpv6 ? local.filter((row) => "source" in row).map(twinned) : []),
+  ];
   const paths = rows.filter((row) => "source" in row);
   const abroad = (others?.gateways ?? []).flatMap((peer) =>
     (["pod", "vm"] as const).flatMap((from) => {
@@ -195,15 +217,21 @@ async function blockingSettings(
   };
 }
 
-/** Reads HOST:PORT. The node resolves a name. */
+/** Reads HOST:PORT or [IPV6]:PORT. The node resolves a name to its IPv4 address. */
 export async function resolveTarget(text: string): Promise<Remote> {
   const refuse = (reason: string) =>
     new BrokerError("invalid-request", `--to ${text}: ${reason}`, {
-      hint: "name an IPv4 server that VMs should reach, such as --to 192.0.2.10:443",
+      hint: "name a server that VMs should reach, such as --to 192.0.2.10:443",
     });
-  const [, host, port] = /^([\w.-]+):(\d{1,5})$/.exec(text) ?? [];
+  const [, host, port] = /^([\w.-]+|\[[\da-f:]+\]):(\d{1,5})$/i.exec(text) ?? [];
   if (host === undefined || Number(port) < 1 || Number(port) > 65_535)
     throw refuse("this is not HOST:PORT");
+  if (host.startsWith("[")) {
+    const ip = parseIp(host.slice(1, -1));
+    if (ip === undefined || /^(::|fe80:|ff|[\d.]+$)/.test(ip))
+      throw refuse("this is no routed IPv6 address");
+    return { ip, port: Number(port) };
+  }
   const found = await Promise.race([
     lookup(host, 4).catch(() => undefined),
     sleep(2 * SECOND, undefined, { ref: false }),

@@ -1,11 +1,11 @@
 // Sends one request between two ends, and waits for its reply: a ping, a UDP datagram or a TCP handshake.
 
 import { randomInt } from "node:crypto";
-import type { Ip } from "#core/address/address.ts";
+import { type Ip, ipFamily } from "#core/address/address.ts";
 import type { Millis } from "#core/time.ts";
 import type { Namespace } from "./namespace.ts";
-import { ECHO_REPLY, ECHO_REQUEST } from "./packet.ts";
-import { type Protocol, Socket, type SocketError, poll } from "./socket.ts";
+import { ECHO } from "./packet.ts";
+import { type Protocol, Socket, type SocketError, type SocketOption, poll } from "./socket.ts";
 
 /** An end that this process controls: a probe, or the node. */
 export interface Endpoint {
@@ -14,6 +14,8 @@ export interface Endpoint {
   readonly mtu: number;
   /** A probe's bridge port. */
   readonly link?: string | undefined;
+  /** A probe's IPv6 address, or why it has none. */
+  readonly ipv6?: Ip | Error | undefined;
 }
 /** An end that answers by itself: the gateway, or a server at `port`. */
 export interface Remote {
@@ -39,8 +41,8 @@ export interface Outcome extends Exchange {
 }
 
 export const NO_ANSWER: SocketError = "ETIMEDOUT";
-/** IPv4 and either UDP or ICMP. */
-const HEADER_BYTES = 28;
+/** IP and either UDP or ICMP. */
+const HEADER_BYTES = { 4: 28, 6: 48 };
 const SMALL = 64;
 /** Each router on the way may report a smaller MTU. */
 const MTU_TRIES = 4;
@@ -54,15 +56,24 @@ export async function exchange(
   tries = MTU_TRIES,
 ): Promise<Outcome> {
   const run = { tcp: handshake, udp: echo, icmp: ping }[what.protocol];
-  const result = await run(from, to, limit, (what.size ?? SMALL) - HEADER_BYTES, what.port);
+  const result = await run(
+    from,
+    to,
+    limit,
+    (what.size ?? SMALL) - HEADER_BYTES[ipFamily(to.ip)],
+    what.port,
+  );
   if (result.error !== "EMSGSIZE" || tries === 1) return { ...what, ...result };
   // A small ping is repeated too, because every ICMP socket receives the report about a large one.
   const smaller = what.size === undefined ? {} : { size: Math.min(what.size, pathMtu(from, to)) };
   return exchange(from, to, { ...what, ...smaller }, limit, tries - 1);
 }
 
+const socketAt = ({ namespace, ip }: Endpoint, protocol: Protocol, ...options: SocketOption[]) =>
+  new Socket(namespace, protocol, ...options, ...(ipFamily(ip) === 6 ? ["ipv6" as const] : []));
+
 function pathMtu(from: Endpoint, { ip }: Remote): number {
-  using socket = new Socket(from.namespace, "icmp");
+  using socket = socketAt(from, "icmp");
   socket.connect({ ip, port: 0 });
   return socket.pathMtu();
 }
@@ -79,10 +90,10 @@ async function handshake(
   _bytes: number,
   wanted?: number,
 ): Promise<Result> {
-  using server = "namespace" in to ? new Socket(to.namespace, "tcp") : undefined;
+  using server = "namespace" in to ? socketAt(to, "tcp") : undefined;
   const target = { ip: to.ip, port: server?.bind() ?? ("port" in to ? to.port : 0) };
   server?.listen();
-  using client = new Socket(from.namespace, "tcp", "resetOnClose");
+  using client = socketAt(from, "tcp", "resetOnClose");
   const port = client.bind(wanted);
   return {
     port,
@@ -99,8 +110,8 @@ async function echo(
   wanted?: number,
 ): Promise<Result> {
   if (!("namespace" in to)) throw new Error("UDP needs a probe at both ends");
-  using server = new Socket(to.namespace, "udp", "dontFragment");
-  using client = new Socket(from.namespace, "udp", "dontFragment");
+  using server = socketAt(to, "udp", "dontFragment");
+  using client = socketAt(from, "udp", "dontFragment");
   const [target, port] = [{ ip: to.ip, port: server.bind() }, client.bind(wanted)];
   // Only a connected socket reports ICMP errors.
   client.connect(target);
@@ -121,15 +132,16 @@ async function ping(
   bytes: number,
   id = randomInt(1, 0x8000),
 ): Promise<Result> {
-  using socket = new Socket(from.namespace, "icmp", "dontFragment");
+  using socket = socketAt(from, "icmp", "dontFragment");
   const request = Buffer.alloc(8 + bytes);
-  request.writeUInt8(ECHO_REQUEST, 0);
-  // The checksum: every other word is zero, and this sum has no carry.
-  request.writeUInt16BE(0xffff - ((ECHO_REQUEST << 8) + id), 2);
+  const family = ipFamily(ip);
+  request.writeUInt8(ECHO[family].request, 0);
+  // The checksum: every other word is zero, and this sum has no carry. The kernel computes that of ICMPv6.
+  if (family === 4) request.writeUInt16BE(0xffff - ((ECHO[4].request << 8) + id), 2);
   request.writeUInt16BE(id, 4);
   const isReply = (packet: Buffer): boolean => {
-    const icmp = packet.subarray((packet.readUInt8(0) & 0xf) * 4);
-    return icmp.length >= 8 && icmp[0] === ECHO_REPLY && icmp.readUInt16BE(4) === id;
+    const icmp = packet.subarray(family === 4 ? (packet.readUInt8(0) & 0xf) * 4 : 0);
+    return icmp.length >= 8 && icmp[0] === ECHO[family].reply && icmp.readUInt16BE(4) === id;
   };
   socket.connect({ ip, port: 0 });
   const answer =

@@ -1,15 +1,16 @@
 // Makes frames arrive on a link as if its far end had sent them. A hypervisor holds a VM's tap, so the host cannot write into it.
 
 import { randomBytes } from "node:crypto";
+import { ICMPV6, writeFrame } from "#broker/dhcp6/packet.ts";
 import { runCommand } from "#broker/linux/command.ts";
 import { interfaceIndex, socketCalls } from "#broker/linux/libc.ts";
 import { sendArp } from "#broker/linux/packets/arp-scan.ts";
 import { closeSocket, linkAddress, openFrameSocket } from "#broker/linux/packets/dhcp-libc.ts";
-import { type Mac, ipv4ToUint, macFromBytes, macToBytes } from "#core/address/address.ts";
+import { type Mac, ipFamily, ipv4ToUint, macFromBytes, macToBytes } from "#core/address/address.ts";
 import { ETHER_TYPES } from "./capture.ts";
 import { type Flow, INJECTOR } from "./journey.ts";
 import { createNamespace, nodeNamespace, runIp } from "./namespace.ts";
-import { ECHO_REQUEST, PROTOCOLS, TCP_FLAGS } from "./packet.ts";
+import { ECHO, PROTOCOLS, TCP_FLAGS } from "./packet.ts";
 
 /** Marks our TCP segments for the rule that holds them back. */
 export const SEQUENCE = 0x636f_636f;
@@ -76,8 +77,12 @@ export async function openInjector(link: string, mac: Mac): Promise<Injector> {
           target: { ip: flow.to.ip },
         });
       const type = Buffer.of(ETHER_TYPES.ip >> 8, 0);
-      const frame = Buffer.concat([macToBytes(to), macToBytes(mac), type, datagram(flow, flag)]);
-      const address = linkAddress(index, ETHER_TYPES.ip);
+      const ping = Buffer.of(ECHO[6].request, 0, 0, 0, flow.port >> 8, flow.port, 0, 0);
+      const frame =
+        ipFamily(flow.from.ip) === 6
+          ? writeFrame({ mac, ip: flow.from.ip }, { mac: to, ip: flow.to.ip }, ICMPV6, ping)
+          : Buffer.concat([macToBytes(to), macToBytes(mac), type, datagram(flow, flag)]);
+      const address = linkAddress(index, frame.readUInt16BE(12));
       socketCalls.sendto(fd, frame, frame.length, 0, address, address.length);
     },
     [Symbol.asyncDispose]: () => kept.disposeAsync(),
@@ -118,7 +123,7 @@ function datagram(
     ]);
     body.writeUInt16BE(checksum(Buffer.concat([pseudoHeader, body])), 16);
   } else {
-    body.set([ECHO_REQUEST, 0, 0, 0, port >> 8, port]);
+    body.set([ECHO[4].request, 0, 0, 0, port >> 8, port]);
     body.writeUInt16BE(checksum(body), 2);
   }
   return bytes;

@@ -1,6 +1,6 @@
 // Picks the journey of one request and of its reply from a trace.
 
-import { type Ip, ipv4ToUint } from "#core/address/address.ts";
+import { type Ip, ipFamily, ipv4ToUint } from "#core/address/address.ts";
 import type { Mark } from "./capture.ts";
 import type { Headers } from "./packet.ts";
 import type { Sighting, Trace, TracedRule } from "./trace.ts";
@@ -62,15 +62,16 @@ export interface Journey {
 /** The start of the names of the links by which frames are injected. */
 export const INJECTOR = "cntrace";
 /** Offsets in an IP packet without options: identification, both ports, and a ping's identifier. */
-const PORT_OFFSETS = [4, 20, 22, 24];
+const PORT_OFFSETS = { ip: [4, 20, 22, 24], ip6: [40, 42, 44] };
 
 export function marksOf({ protocol, port, from }: Flow): readonly Mark[] {
   if (protocol === "arp") return addressMarks("arp", from.ip);
-  return PORT_OFFSETS.map((offset) => ({ type: "ip", offset, bytes: 2, value: port }));
+  const type = ipFamily(from.ip) === 4 ? "ip" : "ip6";
+  return PORT_OFFSETS[type].map((offset) => ({ type, offset, bytes: 2, value: port }));
 }
 
 /** Marks the packets from the address and those to it. */
-export const addressMarks = (type: Mark["type"], ip: Ip): readonly Mark[] =>
+export const addressMarks = (type: "ip" | "arp", ip: Ip): readonly Mark[] =>
   (type === "ip" ? [12, 16] : [14, 24]).map((offset) => ({
     type,
     offset,
@@ -104,7 +105,7 @@ export function journeyOf(
   const rules = inside.flatMap((one) => one.rules);
   const hasPassed = (hook: RegExp) =>
     inside.some(({ kind, place }) => kind === "pass" && hook.test(place));
-  const isLocal = hasPassed(/^(ip|arp) input$/);
+  const isLocal = hasPassed(/^(ip6?|arp) input$/);
   // A tc filter can send a packet out before any hook. A rule can send a remote packet to a proxy on the node.
   const isSentOn = hasPassed(/postrouting$/);
   const hasLeft =

@@ -18,6 +18,8 @@ export interface PathFinding extends Finding {
   readonly to: string;
   /** `blocked`: by our settings. `leaks`: it passes although a setting should block it. */
   readonly result: keyof typeof STATES;
+  /** Absent for IPv4. */
+  readonly family?: 6;
   /** The other node whose gateway is the destination. */
   readonly node?: string;
   /** The kernel did not report the cause. It was read from the host's state. */
@@ -26,20 +28,21 @@ export interface PathFinding extends Finding {
   readonly steps?: { readonly request: readonly string[]; readonly reply: readonly string[] };
 }
 
-type Names = Pick<PathFinding, "from" | "to"> & { readonly peer?: PeerGateway };
+type Names = Pick<PathFinding, "from" | "to" | "family"> & { readonly peer?: PeerGateway };
 
 export const pathFinding = (
-  { from, to, peer }: Names,
+  { from, to, peer, family }: Names,
   result: PathFinding["result"],
   detail: string,
 ): PathFinding => ({
-  check: `${from} to ${peer?.node ?? to}`,
+  check: `${from} to ${peer?.node ?? to}${family ? " over IPv6" : ""}`,
   state: STATES[result],
   from,
   to,
   ...(peer && { node: peer.node }),
+  ...(family && { family }),
   result,
-  detail,
+  detail: family ? `IPv6: ${detail}` : detail,
   remedy: "",
 });
 

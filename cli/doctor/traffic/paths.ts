@@ -9,6 +9,7 @@ export type Probe = "pod" | "vm" | "vm2";
 export interface PathName {
   readonly from: Probe | "node";
   readonly to: Probe | "gateway" | "target";
+  readonly family?: 6;
 }
 export interface Path extends PathName {
   readonly source: Endpoint;
@@ -17,6 +18,8 @@ export interface Path extends PathName {
   readonly destination: Endpoint | Remote;
   /** Set where the destination is another node's gateway. */
   readonly peer?: PeerGateway;
+  /** The IPv4 path between the same ends. The settings block both alike. */
+  readonly ipv4?: Path;
 }
 
 export interface PeerGateway {

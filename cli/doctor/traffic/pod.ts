@@ -47,14 +47,14 @@ export async function attachPod(
     undo.defer(() => run("DEL").then(ignore, ignore));
     prevResult = JSON.parse(await run("ADD"));
   }
-  const ip = z
+  const ips = z
     .parse(resultSchema, prevResult)
-    .ips.map(({ address }) => parseIp(address.replace(/\/.*/, "")))
-    .find((one) => one !== undefined && ipFamily(one) === 4);
+    .ips.flatMap(({ address }) => parseIp(address.replace(/\/.*/, "")) ?? []);
+  const [ip, ipv6] = [4, 6].map((family) => ips.find((one) => ipFamily(one) === family));
   if (ip === undefined) throw new Error("the plugins returned no IPv4 address");
   const [eth0] = await namespace.inside(() => readLinks("eth0"));
   const port = (await readLinks()).find(({ ifindex }) => ifindex === eth0?.link_index);
-  return { namespace, ip, mtu: eth0?.mtu ?? 0, link: port?.ifname };
+  return { namespace, ip, ipv6, mtu: eth0?.mtu ?? 0, link: port?.ifname };
 }
 
 const ignore = (): void => undefined;

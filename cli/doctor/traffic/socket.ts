@@ -1,9 +1,10 @@
-// Non-blocking IPv4 sockets in a chosen namespace. Node has no ICMP socket, and opens its others only in a later tick.
+// Non-blocking IP sockets in a chosen namespace. Node has no ICMP socket, and opens its others only in a later tick.
 
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import koffi from "koffi";
-import { type Ip, ipv4FromUint, ipv4ToUint } from "#core/address/address.ts";
+import { ipBytes, readIp } from "#broker/linux/netlink/route-codec.ts";
+import { type Family, type Ip, ip as toIp } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { Millis } from "#core/time.ts";
 import type { Namespace } from "./namespace.ts";
@@ -23,21 +24,23 @@ const calls = {
   close: call("int close(int)"),
 };
 
-const AF_INET = 2;
+/** The numbers of each family. `at` is the address's place in a struct sockaddr; `level` and the rest are for socket options. */
+const FAMILIES = {
+  4: { domain: 2, any: toIp("0.0.0.0"), at: [4, 8], icmp: 1, level: 0, discover: 10, mtu: 14 },
+  6: { domain: 10, any: toIp("::"), at: [8, 24], icmp: 58, level: 41, discover: 23, mtu: 24 },
+} as const;
 const CLOEXEC_NONBLOCK = 0o2000000 | 0o4000;
-/** Type and protocol. */
-const KINDS = { tcp: [1, 0], udp: [2, 0], icmp: [3, 1] } as const;
+const KINDS = { tcp: 1, udp: 2, icmp: 3 } as const;
 const ints = (...values: number[]): Buffer => Buffer.from(Int32Array.from(values).buffer);
 /** Level, name and value. */
 const OPTIONS = {
   broadcast: [1, 6, ints(1)],
   resetOnClose: [1, 13, ints(1, 0)],
   onEth0: [1, 25, Buffer.from("eth0\0")],
-  dontFragment: [0, 10, ints(2)],
 } as const;
-/** Level and name. */
-const IP_MTU = [0, 14] as const;
-const ADDRESS_BYTES = 16;
+const DONT_FRAGMENT = ints(2);
+/** Of a struct sockaddr_in6. IPv4 calls ignore the surplus. */
+const ADDRESS_BYTES = 28;
 const LARGEST_PACKET = 65_535;
 const POLL: Millis = 4;
 /** Reversed, so that EAGAIN wins over its synonym. */
@@ -49,6 +52,7 @@ const ERRNO_NAMES = new Map(
 const received = Buffer.alloc(LARGEST_PACKET);
 
 export type Protocol = keyof typeof KINDS;
+export type SocketOption = keyof typeof OPTIONS | "dontFragment" | "ipv6";
 export interface SocketAddress {
   readonly ip: Ip;
   readonly port: number;
@@ -62,19 +66,28 @@ export type SocketError = string;
 
 export class Socket implements Disposable {
   readonly #file: number;
+  readonly #family: (typeof FAMILIES)[Family];
 
-  constructor(namespace: Namespace, protocol: Protocol, ...options: (keyof typeof OPTIONS)[]) {
-    const [type, number] = KINDS[protocol];
+  constructor(namespace: Namespace, protocol: Protocol, ...options: readonly SocketOption[]) {
+    const family = FAMILIES[options.includes("ipv6") ? 6 : 4];
+    const [type, number] = [KINDS[protocol], protocol === "icmp" ? family.icmp : 0];
+    const known = {
+      ...OPTIONS,
+      dontFragment: [family.level, family.discover, DONT_FRAGMENT] as const,
+    };
+    this.#family = family;
     this.#file = namespace.inside(() =>
-      required("socket", calls.socket(AF_INET, type | CLOEXEC_NONBLOCK, number)),
+      required("socket", calls.socket(family.domain, type | CLOEXEC_NONBLOCK, number)),
     );
-    for (const [level, name, value] of options.map((option) => OPTIONS[option]))
+    for (const [level, name, value] of options
+      .filter((one) => one !== "ipv6")
+      .map((one) => known[one]))
       required("setsockopt", calls.setsockopt(this.#file, level, name, value, value.length));
   }
 
   /** Returns the port. 0 lets the kernel choose it. */
   bind(port = 0): number {
-    const address = encode({ ip: ipv4FromUint(0), port });
+    const address = this.#encode({ ip: this.#family.any, port });
     required("bind", calls.bind(this.#file, address, ADDRESS_BYTES));
     required("getsockname", calls.getsockname(this.#file, address, ints(ADDRESS_BYTES)));
     return address.readUInt16BE(2);
@@ -86,7 +99,7 @@ export class Socket implements Disposable {
 
   /** Undefined while the handshake lasts. Call it again to learn the outcome. */
   connect(to: SocketAddress): true | SocketError | undefined {
-    const error = errorOf(calls.connect(this.#file, encode(to), ADDRESS_BYTES));
+    const error = errorOf(calls.connect(this.#file, this.#encode(to), ADDRESS_BYTES));
     if (error === "EINPROGRESS" || error === "EALREADY") return undefined;
     return error === undefined || error === "EISCONN" ? true : error;
   }
@@ -94,12 +107,17 @@ export class Socket implements Disposable {
   /** What the kernel has learned about the path of a connected socket. */
   pathMtu(): number {
     const mtu = ints(0);
-    required("getsockopt", calls.getsockopt(this.#file, ...IP_MTU, mtu, ints(mtu.length)));
+    required(
+      "getsockopt",
+      calls.getsockopt(this.#file, this.#family.level, this.#family.mtu, mtu, ints(mtu.length)),
+    );
     return mtu.readInt32LE();
   }
 
   send(bytes: Uint8Array, to: SocketAddress): SocketError | undefined {
-    return errorOf(calls.sendto(this.#file, bytes, bytes.length, 0, encode(to), ADDRESS_BYTES));
+    return errorOf(
+      calls.sendto(this.#file, bytes, bytes.length, 0, this.#encode(to), ADDRESS_BYTES),
+    );
   }
 
   /** The next datagram that `wanted` accepts. Undefined when none waits. */
@@ -114,13 +132,24 @@ export class Socket implements Disposable {
       if (wanted(bytes))
         return {
           bytes,
-          from: { ip: ipv4FromUint(from.readUInt32BE(4)), port: from.readUInt16BE(2) },
+          from: {
+            ip: readIp(from.subarray(...this.#family.at)) ?? this.#family.any,
+            port: from.readUInt16BE(2),
+          },
         };
     }
   }
 
   [Symbol.dispose](): void {
     calls.close(this.#file);
+  }
+
+  #encode({ ip, port }: SocketAddress): Buffer {
+    const address = Buffer.alloc(ADDRESS_BYTES);
+    address.writeUInt16LE(this.#family.domain, 0);
+    address.writeUInt16BE(port, 2);
+    address.set(ipBytes(ip), this.#family.at[0]);
+    return address;
   }
 }
 
@@ -136,14 +165,6 @@ export async function poll<Result>(
     if (result !== undefined || isLast) return result;
     await sleep(POLL);
   }
-}
-
-function encode({ ip, port }: SocketAddress): Buffer {
-  const address = Buffer.alloc(ADDRESS_BYTES);
-  address.writeUInt16LE(AF_INET, 0);
-  address.writeUInt16BE(port, 2);
-  address.writeUInt32BE(ipv4ToUint(ip), 4);
-  return address;
 }
 
 const errorOf = (result: number): SocketError | undefined =>

@@ -4,11 +4,13 @@ import { type Path as FilterPath, describeDrop, remedyFor } from "#broker/firewa
 import { type Route, routeFault, spanningTree } from "#broker/linux/host-settings.ts";
 import { type LinkFacts, linesFrom, readFilters, readQueues } from "#broker/linux/link-facts.ts";
 import { blockedPaths } from "#broker/linux/packet-filters.ts";
+import { ipFamily } from "#core/address/address.ts";
 import type { Report } from "#core/problems/row.ts";
 import { problemOf } from "#core/problems/table.ts";
 import type { End, Journey } from "./journey.ts";
 
 export type Suspicion = Promise<Report | undefined>;
+export type Suspect = () => Suspicion | Report | undefined;
 
 /** A link that is down, or without a carrier. */
 export function linkState(facts: LinkFacts | undefined): Report | undefined {
@@ -93,7 +95,7 @@ export async function misdirected({ ip, mac, link, kind }: End, bridge: string):
 
 /** The kernel refuses packets that arrive from one of the node's own addresses. */
 export async function ownAddress(ip: End["ip"]): Suspicion {
-  const [line] = await linesFrom("ip", "-4", "-brief", "address", "show", "to", ip);
+  const [line] = await linesFrom("ip", `-${ipFamily(ip)}`, "-brief", "address", "show", "to", ip);
   const link = line?.split(/[ @]/)[0];
   return link === undefined ? undefined : problemOf("path/own-address", { ip, link });
 }

@@ -1,8 +1,10 @@
 // Sends the packets of each path between temporary guests, and repeats the failed ones under a trace to name their cause.
 
 import { randomInt } from "node:crypto";
+import { ipFamily } from "#core/address/address.ts";
 import { problemOf } from "#core/problems/table.ts";
 import type { Millis } from "#core/time.ts";
+import type { Mark } from "./capture.ts";
 import { findCause } from "./causes.ts";
 import { type Endpoint, NO_ANSWER, type Outcome, type Remote, exchange } from "./exchange.ts";
 import { type End, type Flow, journeyOf, marksOf, observe } from "./journey.ts";
@@ -38,7 +40,7 @@ export async function testPaths(
   const tested = await allEnded(paths.map((path) => test(path, settings)));
   const failures = tested.filter((one) => "failed" in one);
   if (failures.length === 0) return tested.filter((one) => "result" in one);
-  const marks = failures.flatMap((one) => Object.values(flowsOf(one)).flatMap(marksOf));
+  const marks = failures.flatMap((one) => marksOfFailure(one));
   const guests = new Set(
     failures.flatMap(({ path }) => (path.from === "node" ? [] : [path.source])),
   );
@@ -69,7 +71,7 @@ async function test(path: Path, settings: BlockingSettings): Promise<PathFinding
     .filter(({ error }) => error === undefined)
     .map(describeExchange)
     .join(", ");
-  const block = blockOf(path, settings);
+  const block = blockOf(path.ipv4 ?? path, settings);
   const isConnected = outcomes.some(
     ({ protocol, error }) => protocol === "tcp" && error === undefined,
   );
@@ -104,6 +106,13 @@ function flowsOf({ path, failed }: Failure): { readonly arp: Flow; readonly flow
   };
 }
 
+const isIpv4 = ({ source }: Path): boolean => ipFamily(source.ip) === 4;
+
+function marksOfFailure(failure: Failure): readonly Mark[] {
+  const { flow, arp } = flowsOf(failure);
+  return [...marksOf(flow), ...(isIpv4(failure.path) ? marksOf(arp) : [])];
+}
+
 async function explain(
   { path, failed }: Failure,
   trace: Trace,
@@ -118,7 +127,9 @@ async function explain(
   const { arp, flow } = flowsOf({ path, failed: again });
   // A guest sends nothing until its ARP request is answered.
   const lost =
-    flow.from.kind === "guest" && journeyOf(seen, flow, false).seen.length === 0 ? arp : flow;
+    isIpv4(path) && flow.from.kind === "guest" && journeyOf(seen, flow, false).seen.length === 0
+      ? arp
+      : flow;
   const cause = await findCause(lost, seen, lost === flow ? path.peer : undefined);
   // The flags of a running broker are unknown here, but its rules show them.
   if (cause.isOurs && path.to === "target")

@@ -19,7 +19,9 @@ const RESEND = 40;
 const MAX_SIGHTINGS = 200_000;
 const LOOPBACK = ip("127.0.0.1");
 const ROUTED = ["prerouting", "input", "forward", "output", "postrouting"];
-const HOOKS = { ip: ROUTED, bridge: ROUTED, arp: ["input", "output"] };
+const HOOKS = { ip: ROUTED, ip6: ROUTED, bridge: ROUTED, arp: ["input", "output"] };
+/** The families whose tables see one protocol. */
+const NETWORK = ["ip", "ip6", "arp"];
 /** Each hook gets a chain before all others and one after them. Only conntrack's confirmation comes later. */
 const PRIORITIES = { enter: -1_000, pass: 2 ** 31 - 2 };
 const MARK = "meta nftrace set 1";
@@ -128,20 +130,21 @@ function commandsOf(
   };
   const marking = (family: string): string[] =>
     [...Map.groupBy(marks, ({ type, offset, bytes }) => `${type} @nh,${offset * 8},${bytes * 8}`)]
-      .filter(([field]) => !["ip", "arp"].includes(family) || field.startsWith(family))
+      .filter(([field]) => !NETWORK.includes(family) || field.startsWith(`${family} `))
       .map(([field, some]) => {
         const values = new Set(some.map(({ value }) => value));
-        const test =
-          family === "ip" || family === "arp"
-            ? field.replace(/^\w+ /, "")
-            : `meta protocol ${field}`;
+        const test = NETWORK.includes(family)
+          ? field.replace(/^\w+ /, "")
+          : `meta protocol ${field}`;
         return `${test} { ${[...values].join(", ")} } ${limit(field)} ${MARK}`;
       });
   const chain = (name: string, hook: string, priority: number, rules: readonly string[]) =>
     `chain ${name} { type filter hook ${hook} priority ${priority}; ${rules.map((rule) => `${rule};`).join(" ")} };`;
   const table = (family: string, chains: readonly string[]) =>
     `table ${family} ${TABLE} { flags owner; ${chains.join(" ")} }\n`;
-  const hooked = Object.entries(HOOKS).map(([family, hooks]) => {
+  const hasIpv6 = marks.some(({ type }) => type === "ip6");
+  const traced = Object.entries(HOOKS).filter(([family]) => family !== "ip6" || hasIpv6);
+  const hooked = traced.map(([family, hooks]) => {
     const chains = hooks.flatMap((hook) => {
       // A reply has the guest's address only after NAT.
       const isAfterNat = samples === true && family === "ip" && hook === "forward";

@@ -7,9 +7,11 @@ import type { Packet } from "#broker/dhcp/packet.ts";
 import { runCommand } from "#broker/linux/command.ts";
 import { type Ip, ipv4FromUint, macFromBytes } from "#core/address/address.ts";
 import { formatPrefix } from "#core/address/prefix.ts";
+import { asError } from "#core/errors.ts";
 import { PROBE_PORT } from "#core/ledger/probe.ts";
 import { SECOND } from "#core/time.ts";
 import { DhcpClient } from "./dhcp-client.ts";
+import { acquireIpv6 } from "./dhcp6-client.ts";
 import type { Endpoint } from "./exchange.ts";
 import { type Namespace, createNamespace, nodeNamespace, runIp } from "./namespace.ts";
 import { poll } from "./socket.ts";
@@ -21,6 +23,7 @@ export interface VmNetwork {
   /** The bridge's. A port with another MTU could change it. */
   readonly mtu: number;
   readonly gateways: readonly Ip[];
+  readonly hasIpv6: boolean;
   readonly isLeased: (ip: Ip) => Promise<boolean>;
 }
 
@@ -31,6 +34,8 @@ export async function attachVm(network: VmNetwork, undo: AsyncDisposableStack): 
   namespace.inside(() => {
     for (const link of ["all", "default"])
       writeFileSync(`/proc/sys/net/ipv4/conf/${link}/rp_filter`, "0");
+    // Duplicate address detection would take two seconds.
+    if (network.hasIpv6) writeFileSync("/proc/sys/net/ipv6/conf/default/accept_dad", "0");
   });
   const port = PROBE_PORT + randomBytes(4).toString("hex");
   const mac = macFromBytes(Buffer.concat([Buffer.of(0x02), randomBytes(5)]));
@@ -47,11 +52,12 @@ export async function attachVm(network: VmNetwork, undo: AsyncDisposableStack): 
   const ip = ipv4FromUint(ack.yiaddr);
   undo.defer(async () => {
     // The address is free the moment it is released, so the VM stops using it first.
-    await runIp(namespace, "-4", "address", "flush", "dev", "eth0");
+    await runIp(namespace, "address", "flush", "dev", "eth0", "scope", "global");
     client.release(ack);
     await poll(SECOND, async () => ((await network.isLeased(ip)) ? undefined : true));
   });
-  return { namespace, ip, mtu: await configure(namespace, ip, ack), link: port };
+  const vm = { namespace, ip, mtu: await configure(namespace, ip, ack), link: port };
+  return network.hasIpv6 ? { ...vm, ipv6: await acquireIpv6(namespace, mac).catch(asError) } : vm;
 }
 
 /** Returns the MTU. Classless routes replace the router option (RFC 3442). */
