@@ -19,6 +19,7 @@ import { type Ipv6Options, followIpv6 } from "./follow-ipv6.ts";
 import { type LostSubnet, lostSubnet, peersOf } from "./judge-nodes.ts";
 import { type RangeFacts, judgeRange } from "./judge-range.ts";
 import { createNodeFeed } from "./node-feed.ts";
+import { reportCondition } from "./own-node.ts";
 
 export interface FollowOptions {
   readonly access: KubernetesAccess;
@@ -42,14 +43,6 @@ export interface NodeFollower extends Task {
 const RECHECK = 10 * SECOND;
 /** Between two questions to the link: while the range is in doubt, and while it is not. */
 const [PROBE_IN_DOUBT, PROBE] = [5 * SECOND, MINUTE];
-/** Kubernetes derives the taint from the condition, and would restore a deleted taint. */
-const NETWORK_AVAILABLE = JSON.stringify({
-  status: {
-    conditions: [
-      { type: "NetworkUnavailable", status: "False", reason: "CocoonNetIsUp", message: "" },
-    ],
-  },
-});
 
 const WHAT: Readonly<Record<Verdict["answer"], string>> = {
   allocate: "Addresses of this node may be in use twice",
@@ -187,11 +180,7 @@ export async function followNodes(
     const [maxPods, poolSize] = [list?.nodes.get(name)?.maxPods ?? 0, options.pool().size];
     return maxPods > poolSize ? problemOf("kubelet/max-pods", { maxPods, poolSize }) : undefined;
   });
-  health.warn("network-unavailable", () => {
-    const reason = list?.nodes.get(name)?.networkUnavailable;
-    if (reason === undefined) return undefined;
-    return problemOf("network-unavailable", { node: name, reason, patch: NETWORK_AVAILABLE });
-  });
+  reportCondition(health, () => list?.nodes.get(name));
   // After a boot, VMs would get their old addresses before the first answer.
   if (fault !== undefined) {
     await feed.begin(starting);

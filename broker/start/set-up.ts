@@ -1,5 +1,6 @@
 // Third phase of the start: brings the node into the state in which it can serve, and builds the tasks that keep it there.
 
+import { isCloud } from "#core/platforms.ts";
 import { createCocoonController } from "#broker/cocoon/controller.ts";
 import type { Keeper } from "#broker/keeper.ts";
 import { createClockWatch } from "#broker/leasing/clock-watch.ts";
@@ -90,6 +91,8 @@ export async function setUp(host: Host): Promise<ReadyNode> {
     ...cluster.tasks,
     ...blockChanges.tasks,
   ];
+  if (config.kubernetes && config.store !== undefined && !isCloud(served.recorded.platform))
+    tasks.push((await import("./kubernetes.ts")).wireOwnNode(host));
   return {
     network,
     allocators,
