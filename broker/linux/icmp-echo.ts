@@ -30,7 +30,9 @@ export async function sendEchoes(
     socketCalls.setsockopt(socket, SOL_IP, IP_HDRINCL, int32(1), 4);
     for (const [sequence, echo] of echoes.entries()) {
       const request = requestOf(echo, id, sequence);
-      const address = Buffer.concat([int32(AF_INET), request.subarray(16, 20), Buffer.alloc(8)]);
+      // The kernel routes by this address, whatever the header says.
+      const address = Buffer.concat([int32(AF_INET), Buffer.alloc(12)]);
+      address.writeUInt32BE(ipv4ToUint(echo.via ?? echo.to), 4);
       // A request that the kernel refuses gets no answer, like one that is lost.
       socketCalls.sendto(socket, request, request.length, 0, address, address.length);
     }

@@ -17,6 +17,8 @@ export interface Echo {
   /** The kernel chooses where it is absent. */
   readonly from?: Ip | undefined;
   readonly to: Ip;
+  /** The neighbour that gets the packet, in place of the route to `to`. */
+  readonly via?: Ip;
   readonly ttl: number;
 }
 export interface EchoAnswer {

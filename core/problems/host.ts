@@ -186,9 +186,8 @@ export const HOST_PROBLEMS = {
       "add these routes to the network: {routes}; if the nodes share another link, set --primary-nic on each (docs/routed-networks.md)",
   },
   "peer-routes/virtual-address": {
-    severity: "problem",
-    what: "Other nodes route through {address}, which can move to another machine",
-    why: "this Node's InternalIP is a virtual address",
+    what: "Other nodes may route through {address}, which can move to another machine",
+    why: "this Node's InternalIP is a virtual address, and only nodes that can ping it on the same link find its own address",
     advice: "set the kubelet's --node-ip to the node's own address",
   },
 } as const satisfies Rows;
