@@ -63,7 +63,7 @@ export function leasesCommand(context: Context): Command {
     );
   addSettings(command, "leases").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net leases\n  cocoon-net leases db-\n  cocoon-net leases --sort name --watch\n  cocoon-net leases --output wide --state cooling\n  cocoon-net leases --forget 10.88.100.7\n  cocoon-net leases --label 10.88.100.8=vm-7\n  cocoon-net leases --output json | jq '.[].ip'\n  cocoon-net leases --cluster db-0\n  cocoon-net leases --cluster --node node-7\n\nA terminal gets a short table with names first; a pipe gets the full one.\nWhile the broker is down, the list comes from its files and the exit code is 3.\n--forget refuses an address that a namespace has, that answers ARP, or whose MAC is on a port.",
+    "\nExamples:\n  cocoon-net leases\n  cocoon-net leases db-\n  cocoon-net leases --sort name --watch\n  cocoon-net leases --output wide --state cooling\n  cocoon-net leases --forget 10.77.100.7\n  cocoon-net leases --label 10.77.100.8=vm-7\n  cocoon-net leases --output json | jq '.[].ip'\n  cocoon-net leases --cluster db-0\n  cocoon-net leases --cluster --node node-7\n\nA terminal gets a short table with names first; a pipe gets the full one.\nWhile the broker is down, the list comes from its files and the exit code is 3.\n--forget refuses an address that a namespace has, that answers ARP, or whose MAC is on a port.",
   );
   return command.action(async (search: string | undefined) => {
     const options: ForgetOptions &
@@ -127,7 +127,7 @@ async function label(context: Context, command: Command, text: string): Promise<
   const sign = text.indexOf("=");
   if (sign < 1)
     throw new BrokerError("invalid-request", `--label ${text} is not of the form IP=VM`, {
-      hint: "write for example --label 10.88.100.8=vm-7",
+      hint: "write for example --label 10.77.100.8=vm-7",
     });
   const client = context.client(await context.config(command));
   const answer = await client.labelGuest(

@@ -57,7 +57,7 @@ export function whyCommand(context: Context): Command {
     .addOption(outputOption());
   addSettings(command, "why").addHelpText(
     "after",
-    `\nExamples:\n  cocoon-net why db-0\n  cocoon-net why 52:54:00:12:34:56\n  cocoon-net why 10.88.100.7 --at 03:00\n  cocoon-net why 10.88.100.7 --cluster\n  cocoon-net why db-0 --cluster\n\nTimes are local: ${TIME_FORMS}.\nWhile the broker is down, the answer comes from its files and the exit code is 3.\nWith --store, an address is then looked up there instead.\nExits with 4 if the name is unknown.`,
+    `\nExamples:\n  cocoon-net why db-0\n  cocoon-net why 52:54:00:12:34:56\n  cocoon-net why 10.77.100.7 --at 03:00\n  cocoon-net why 10.77.100.7 --cluster\n  cocoon-net why db-0 --cluster\n\nTimes are local: ${TIME_FORMS}.\nWhile the broker is down, the answer comes from its files and the exit code is 3.\nWith --store, an address is then looked up there instead.\nExits with 4 if the name is unknown.`,
   );
   return command.action(
     async (text: string, flags: { readonly cluster?: true; readonly at?: string }) => {
