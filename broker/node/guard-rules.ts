@@ -131,7 +131,7 @@ function requestChains(rules: GuardRules): readonly string[] {
     );
   } else if (partners.length > 0)
     chains.push(chain("partners", [hook("forward", -360), ...partners, ...PARTNER_ISOLATION]));
-  const entry = ipv6Prefix === undefined ? [] : [...IPV6_ENTRY];
+  const entry = ipv6Prefix === undefined ? [] : [IPV6_ENTRY];
   if (ipv6Prefix !== undefined) {
     const log = groups && `log prefix "solicit" group ${groups.reports} snaplen ${LONGEST_REQUEST}`;
     chains.push(perPort("soliciting", "1m"), ...routerChains(ipv6Prefix, log, limit("soliciting")));

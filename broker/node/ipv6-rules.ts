@@ -18,12 +18,7 @@ const SOLICITATIONS = [
 const NEIGHBOUR_RATE = "50/second burst 100 packets";
 
 /** For the base chain of the request table. */
-export const IPV6_ENTRY: readonly string[] = [
-  `${IPV6} meta l4proto tcp accept`,
-  `${IPV6} goto ipv6`,
-  // The kernel has taken off the first tag. A second one could hide IPv6.
-  "meta protocol { 0x8100, 0x88a8 } iifname != @elsewhere @nh,16,16 { 0x86dd, 0x8100, 0x88a8 } counter drop",
-];
+export const IPV6_ENTRY = "meta protocol != ip goto ipv6";
 
 /** Only the node is a router. `log` hands a frame to the broker, and `limit` holds the rules that stop a flood. */
 export function routerChains(
@@ -57,7 +52,10 @@ export function routerChains(
     ]),
     chain("ipv6", [
       "ip6 nexthdr udp udp dport != 546-547 accept",
+      "ip6 nexthdr tcp accept",
       "iifname @elsewhere accept",
+      // The kernel has taken off the first tag. A second one could hide IPv6.
+      "meta protocol { 0x8100, 0x88a8 } @nh,16,16 { 0x86dd, 0x8100, 0x88a8 } counter drop",
       `ip6 nexthdr ${EXTENSIONS} goto extended`,
       ...ROUTER_MESSAGES,
       ...solicitations,
