@@ -1,6 +1,7 @@
 // Keeps the set elements for floating addresses, source prefixes and the routers of `dhcp.routes` current.
 
 import type { Ip } from "#core/address/address.ts";
+import type { Prefix } from "#core/address/prefix.ts";
 import {
   type GrantedVms,
   type VmGrants,
@@ -23,8 +24,9 @@ export class Grants {
   /** The setting `dhcp.routes`. Call {@link reload} after a change. */
   routes: readonly string[];
   vms = NONE;
-  /** Called after {@link vms} has changed. */
+  /** Called after {@link vms} or {@link ipv6Prefix} has changed. */
   changed: (() => void) | undefined;
+  #ipv6Prefix: Prefix | undefined;
   readonly #bridge: Bridge;
   readonly #tables: Pick<GuardTables, "put">;
   #grants: VmGrants = { sources: [], routers: [], routed: [], hasPartners: false };
@@ -45,6 +47,16 @@ export class Grants {
       sourceLengths: [...new Set(lengths)].toSorted((one, other) => one - other),
       bridgeMac: hasPartners || this.hasRouters ? this.#bridge.links.bridge?.mac : undefined,
     };
+  }
+
+  get ipv6Prefix(): Prefix | undefined {
+    return this.#ipv6Prefix;
+  }
+
+  set ipv6Prefix(prefix: Prefix | undefined) {
+    if (textOf([prefix]) === textOf([this.#ipv6Prefix])) return;
+    this.#ipv6Prefix = prefix;
+    this.changed?.();
   }
 
   get hasRouters(): boolean {

@@ -130,6 +130,7 @@ export function createGuards(options: GuardsOptions): Guards {
   /** Reads the host's settings again, and writes the tables if necessary. */
   function repair(retry?: boolean): Promise<void> {
     rules = { ...rulesOf(options, links.bridge?.mac), grants: grants.rules };
+    grants.ipv6Prefix = options.ipv6Prefix?.();
     if (rules.ruleIsolation === undefined && ports.isolation.byRule) ports.isolateByRule(false);
     return tables.repair(retry);
   }

@@ -7,6 +7,7 @@ import {
   type SourceRoutePort,
   planSourceRoutes,
   sourceRoutesOf,
+  withTwinSources,
 } from "#core/bridge/source-routes.ts";
 import { problemOf } from "#core/problems/table.ts";
 import { SECOND } from "#core/time.ts";
@@ -70,11 +71,12 @@ export function createRouterVms(options: RouterVmsOptions): Keeper {
     period: PERIOD,
     settle: 20,
     async look() {
-      const wanted = sourceRoutesOf(grants.vms);
+      const prefix = grants.ipv6Prefix;
+      const wanted = withTwinSources(sourceRoutesOf(grants.vms), prefix);
       announceRouters();
       if (wanted.length === 0 && !mayHaveRoutes) return;
       mayHaveRoutes = true;
-      const plan = planSourceRoutes(wanted, await routes.observe());
+      const plan = planSourceRoutes(wanted, await routes.observe(prefix !== undefined));
       ({ yielded } = plan);
       const refusal = await routes.apply(plan);
       if (refusal !== undefined) throw refusal;

@@ -1,11 +1,12 @@
 // The routes to VMs' source prefixes in the kernel's main table.
 
+import type { Family } from "#core/address/address.ts";
 import { formatPrefix } from "#core/address/prefix.ts";
 import type { SourceRoute, SourceRoutePort } from "#core/bridge/source-routes.ts";
 import { messageType } from "#broker/linux/netlink/netlink-codec.ts";
 import type { Netlink } from "#broker/linux/netlink/netlink.ts";
-import { readPrefixRoute, routeRequest } from "#broker/linux/netlink/policy-codec.ts";
-import { MAIN_TABLE, ROUTE_PROTOCOL, everyIpv4Entry } from "#broker/linux/netlink/route-codec.ts";
+import { everyEntry, readPrefixRoute, routeRequest } from "#broker/linux/netlink/policy-codec.ts";
+import { MAIN_TABLE, ROUTE_PROTOCOL } from "#broker/linux/netlink/route-codec.ts";
 import { interfaceIndex } from "./libc.ts";
 
 /** The controllers of host routes and peer routes remove every route of their protocol that they do not know. */
@@ -25,9 +26,13 @@ export function openSourceRoutes(netlink: Netlink, bridge: string): SourceRouteP
       `${op} a route to ${formatPrefix(destination)}`,
     );
   }
+  const read = (family: Family) =>
+    netlink.dump(messageType.getRoute, everyEntry(family), (one) => readPrefixRoute(one, family));
   return {
-    async observe() {
-      const all = await netlink.dump(messageType.getRoute, everyIpv4Entry(), readPrefixRoute);
+    async observe(hasIpv6 = true) {
+      const ipv4 = await read(4);
+      const mayHaveTwins = hasIpv6 || ipv4.some(({ protocol }) => protocol === PROTOCOL);
+      const all = mayHaveTwins ? [...ipv4, ...(await read(6))] : ipv4;
       const main = all.filter(({ table }) => table === MAIN_TABLE);
       return {
         ours: main.filter(({ protocol }) => protocol === PROTOCOL),

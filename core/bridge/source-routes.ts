@@ -1,7 +1,8 @@
 // Decides the node's routes to VMs' source prefixes. A route of the operator always wins.
 
-import type { Ip } from "#core/address/address.ts";
+import { type Ip, familyBits } from "#core/address/address.ts";
 import { type Prefix, containsPrefix, formatPrefix } from "#core/address/prefix.ts";
+import { twinBits, twinOf, twinPrefix } from "#core/address/twin.ts";
 import { SHORTEST_SOURCE } from "#core/ledger/vm-records.ts";
 import type { GrantedVms } from "./granted-vms.ts";
 
@@ -38,6 +39,19 @@ export function sourceRoutesOf({ sources, floating }: GrantedVms): readonly Sour
   });
 }
 
+/** Adds the twin of each route. Behind a prefix longer than /96, a source prefix has no twin. */
+export function withTwinSources(
+  routes: readonly SourceRoute[],
+  prefix: Prefix | undefined,
+): readonly SourceRoute[] {
+  if (prefix === undefined || twinBits(prefix) < 32) return routes;
+  const twins = routes.map(({ destination, gateway }) => ({
+    destination: twinPrefix(prefix, destination),
+    gateway: gateway && twinOf(prefix, gateway),
+  }));
+  return [...routes, ...twins];
+}
+
 const textOf = ({ destination, gateway }: SourceRoute): string =>
   `${formatPrefix(destination)} ${gateway}`;
 
@@ -52,7 +66,9 @@ export function planSourceRoutes(
 ): SourceRoutePlan {
   // A shorter route is a default route, or one of the halves by which a VPN overrides it.
   const specific = foreign
-    .filter(({ destination }) => destination.length >= SHORTEST_SOURCE)
+    .filter(
+      ({ destination: { family, length } }) => length >= familyBits(family) - 32 + SHORTEST_SOURCE,
+    )
     .toSorted((one, other) => other.destination.length - one.destination.length);
   const kept: SourceRoute[] = [];
   const yielded: [SourceRoute, SourceRoute][] = [];
@@ -65,7 +81,8 @@ export function planSourceRoutes(
 }
 
 export interface SourceRoutePort {
-  observe(): Promise<StandingRoutes>;
+  /** With `hasIpv6` false, IPv6 routes are read only if there are IPv4 routes of ours, whose twins may be left. */
+  observe(hasIpv6?: boolean): Promise<StandingRoutes>;
   /** Returns the kernel's first refusal, after it has tried every change. */
   apply(plan: Pick<SourceRoutePlan, "add" | "remove">): Promise<Error | undefined>;
 }
