@@ -29,6 +29,7 @@ export interface BenchNodeOptions {
   readonly dist?: string;
   /** A command that becomes the broker, its words behind it. */
   readonly under?: readonly string[];
+  readonly ipv6Prefix?: string | undefined;
 }
 
 /** Adopts and starts; disposing ends and removes all. */
@@ -44,7 +45,8 @@ export async function startNode(options: BenchNodeOptions = {}): Promise<BenchNo
   });
   const platform = ["--platform", "local", "--subnet", SUBNET, "--node-name", "bench"];
   // A node that `init` sets up manages its firewall rules.
-  await node.cocoonNet("adopt", ...platform, "--manage-iptables");
+  const prefix = options.ipv6Prefix === undefined ? [] : ["--ipv6-prefix", options.ipv6Prefix];
+  await node.cocoonNet("adopt", ...platform, ...prefix, "--manage-iptables");
   const command = [...(options.under ?? []), ...node.command];
   const broker = undo.use(await startBroker({ ...node, command }));
   const { socket, state } = node.paths;

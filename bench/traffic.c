@@ -7,6 +7,7 @@
 #include <err.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <netdb.h>
 #include <netinet/tcp.h>
 #include <sched.h>
 #include <stdio.h>
@@ -15,7 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { BATCHES = 21, PACKETS = 32, PAYLOAD = 18, STREAM_BYTES = 1 << 20, PORT = 5201, LIMIT_SECONDS = 120 };
+enum { BATCHES = 21, PACKETS = 32, PAYLOAD = 18, STREAM_BYTES = 1 << 20, LIMIT_SECONDS = 120 };
 
 static char bytes[STREAM_BYTES];
 
@@ -24,11 +25,11 @@ static long must(long result, const char *what) {
   return result;
 }
 
-static int socket_in(const char *namespace, int type) {
+static int socket_in(const char *namespace, int family, int type) {
   int fd = must(open(namespace, O_RDONLY), namespace);
   must(setns(fd, CLONE_NEWNET), "setns");
   close(fd);
-  return must(socket(AF_INET, type, 0), "socket");
+  return must(socket(family, type, 0), "socket");
 }
 
 static double now(void) {
@@ -73,17 +74,21 @@ int main(int count, char **words) {
   if (count != 4) errx(2, "usage: traffic GUEST_NAMESPACE OUTSIDE_NAMESPACE OUTSIDE_ADDRESS");
   // A lost packet ends the program by SIGALRM.
   alarm(LIMIT_SECONDS);
-  struct sockaddr_in outside = {.sin_family = AF_INET, .sin_port = htons(PORT), .sin_addr = {inet_addr(words[3])}}, seen;
-  socklen_t size = sizeof outside;
-  int listener = socket_in(words[2], SOCK_STREAM), outside_udp = socket_in(words[2], SOCK_DGRAM);
-  int guest_tcp = socket_in(words[1], SOCK_STREAM), guest_udp = socket_in(words[1], SOCK_DGRAM);
-  must(bind(listener, &outside, size), "bind");
+  struct addrinfo *found;
+  if (getaddrinfo(words[3], "5201", &(struct addrinfo){.ai_flags = AI_NUMERICHOST}, &found) != 0) errx(2, "no address: %s", words[3]);
+  struct sockaddr *outside = found->ai_addr;
+  struct sockaddr_in6 seen;
+  socklen_t size = found->ai_addrlen;
+  int family = found->ai_family;
+  int listener = socket_in(words[2], family, SOCK_STREAM), outside_udp = socket_in(words[2], family, SOCK_DGRAM);
+  int guest_tcp = socket_in(words[1], family, SOCK_STREAM), guest_udp = socket_in(words[1], family, SOCK_DGRAM);
+  must(bind(listener, outside, size), "bind");
   must(listen(listener, 1), "listen");
   must(setsockopt(guest_tcp, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)), "TCP_NODELAY");
-  must(connect(guest_tcp, &outside, size), "connect");
+  must(connect(guest_tcp, outside, size), "connect");
   int outside_tcp = must(accept(listener, NULL, NULL), "accept");
-  must(bind(outside_udp, &outside, size), "bind");
-  must(connect(guest_udp, &outside, size), "connect");
+  must(bind(outside_udp, outside, size), "bind");
+  must(connect(guest_udp, outside, size), "connect");
   must(send(guest_udp, bytes, PAYLOAD, 0), "send");
   must(recvfrom(outside_udp, bytes, PAYLOAD, 0, &seen, &size), "recvfrom");
   must(connect(outside_udp, &seen, size), "connect");

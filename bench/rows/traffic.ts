@@ -7,6 +7,9 @@ import { FULL_NODE } from "#bench/dhcp-servers.ts";
 import { Vms } from "#bench/generator.ts";
 import { BRIDGE, GATEWAY, SUBNET, startNode } from "#bench/node.ts";
 import { type Row, type Subject, against, atLeast } from "#bench/row.ts";
+import { type Family, ip } from "#core/address/address.ts";
+import { prefixOf } from "#core/address/prefix.ts";
+import { twinOf } from "#core/address/twin.ts";
 import { type NetworkNamespace, addBridge, joinByVeth, namespaces } from "#test/kit/namespaces.ts";
 import { ROUTER_IP, joinUplink } from "#test/kit/node.ts";
 
@@ -16,25 +19,47 @@ const OUT = "small packets out, 1,000/s";
 const IN = "small packets in, 1,000/s";
 const PREFIX_LENGTH = 15;
 const BARE_GUEST = "10.90.0.2";
+const IPV6 = { base: "fd00:90::", node: "2001:db8::2", outside: "2001:db8::1" };
+const GOAL = 0.92;
+
+const twin = (address: string): string => twinOf(prefixOf(ip(IPV6.base), 64), ip(address));
+const shell = (namespace: NetworkNamespace, ...lines: string[]): Promise<string> =>
+  namespace.exec(["sh", "-ec", lines.join("\n")]);
 
 /** `node` has the bridge. The VM is on a veth, so that no hypervisor's work hides the node's. */
 async function measured(
   undo: AsyncDisposableStack,
   node: NetworkNamespace,
+  family: Family,
   addressOf: (guest: NetworkNamespace) => Promise<string>,
 ): Promise<Subject> {
   const { guest, outside } = undo.use(await namespaces("guest", "outside"));
   await joinUplink(node, outside);
   // br_netfilter would add the same cost to both sides. A kernel without it has no such key.
-  await node.exec(["sysctl", "-qew", "net.bridge.bridge-nf-call-iptables=0"]);
+  for (const tables of ["iptables", "ip6tables"])
+    await node.exec(["sysctl", "-qew", `net.bridge.bridge-nf-call-${tables}=0`]);
   await joinByVeth(
     { namespace: node, link: "veth0", bridge: BRIDGE },
     { namespace: guest, link: "eth0" },
   );
-  const address = `${await addressOf(guest)}/${PREFIX_LENGTH}`;
-  await guest.exec(["ip", "address", "add", address, "dev", "eth0"]);
+  const address = await addressOf(guest);
+  await guest.exec(["ip", "address", "add", `${address}/${PREFIX_LENGTH}`, "dev", "eth0"]);
   await guest.exec(["ip", "route", "add", "default", "via", GATEWAY]);
-  const program = spawn(await compile("traffic"), [guest.path, outside.path, ROUTER_IP], {
+  if (family === 6) {
+    await shell(outside, `ip address add ${IPV6.outside}/64 dev router0 nodad`);
+    await shell(
+      node,
+      `ip address add ${IPV6.node}/64 dev eth0 nodad`,
+      `ip route add default via ${IPV6.outside}`,
+    );
+    await shell(
+      guest,
+      `ip address add ${twin(address)}/128 dev eth0 nodad`,
+      "ip route add default via fe80::1 dev eth0 metric 1",
+    );
+  }
+  const target = family === 6 ? IPV6.outside : ROUTER_IP;
+  const program = spawn(await compile("traffic"), [guest.path, outside.path, target], {
     stdio: ["pipe", "pipe", "inherit"],
   });
   undo.defer(() => void program.kill());
@@ -59,34 +84,49 @@ async function leaseOf(guest: NetworkNamespace): Promise<string> {
   return address;
 }
 
-async function ours(dist: string, ports: number): Promise<Subject> {
+async function ours(dist: string, ports: number, family: Family): Promise<Subject> {
   await using undo = new AsyncDisposableStack();
-  const { namespace } = undo.use(await startNode({ dist }));
+  const ipv6Prefix = family === 6 ? `${IPV6.base}/64` : undefined;
+  const { namespace } = undo.use(await startNode({ dist, ipv6Prefix }));
   if (ports > 1) await undo.use(new Vms(namespace, { isolate: false })).fill(ports - 1);
-  return await measured(undo, namespace, leaseOf);
+  return await measured(undo, namespace, family, leaseOf);
 }
 
-async function bare(ports: number): Promise<Subject> {
+async function bare(ports: number, family: Family): Promise<Subject> {
   await using undo = new AsyncDisposableStack();
   const { node } = undo.use(await namespaces("node"));
   await addBridge(node, BRIDGE, `${GATEWAY}/${PREFIX_LENGTH}`);
   await node.exec(["sysctl", "-qw", "net.ipv4.ip_forward=1"]);
   const masquerade = `iptables -t nat -A POSTROUTING -s ${SUBNET} ! -o ${BRIDGE} -j MASQUERADE`;
   await node.exec(masquerade.split(" "));
+  if (family === 6)
+    await shell(
+      node,
+      "sysctl -qw net.ipv6.conf.all.forwarding=1",
+      `ip address add ${twin(GATEWAY)}/${96 + PREFIX_LENGTH} dev ${BRIDGE} nodad`,
+      `ip address add fe80::1/64 dev ${BRIDGE} nodad`,
+      `ip6tables -t nat -A POSTROUTING -s ${IPV6.base}/64 ! -o ${BRIDGE} -j MASQUERADE`,
+    );
   await undo.use(new Vms(node, { isolate: false })).plug(ports - 1);
-  return await measured(undo, node, async () => BARE_GUEST);
+  return await measured(undo, node, family, async () => BARE_GUEST);
 }
 
-export const trafficRows: readonly Row[] = [1, FULL_NODE].map((ports) => ({
-  name: `traffic-${ports}`,
-  title: `A VM's traffic through NAT, ${ports === 1 ? "1 port" : `${ports} ports`}`,
+const NODES = [
+  [1, 4],
+  [FULL_NODE, 4],
+  [1, 6],
+] as const;
+
+export const trafficRows: readonly Row[] = NODES.map(([ports, family]) => ({
+  name: `traffic-${family === 6 ? "ipv6" : ports}`,
+  title: `A VM's ${family === 6 ? "IPv6 " : ""}traffic through NAT, ${ports === 1 ? "1 port" : `${ports} ports`}`,
   rounds: 100,
   together: 10,
-  ours: (dist) => ours(dist, ports),
-  peers: { [BARE]: () => bare(ports) },
+  ours: (dist) => ours(dist, ports, family),
+  peers: { [BARE]: () => bare(ports, family) },
   goals: {
     "TCP against the bare bridge": atLeast(0.9, "×", against(BARE, TCP)),
-    "packets out against the bare bridge": atLeast(0.9, "×", against(BARE, OUT)),
-    "packets in against the bare bridge": atLeast(0.9, "×", against(BARE, IN)),
+    "packets out against the bare bridge": atLeast(GOAL, "×", against(BARE, OUT)),
+    "packets in against the bare bridge": atLeast(GOAL, "×", against(BARE, IN)),
   },
 }));
