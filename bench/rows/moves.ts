@@ -9,12 +9,13 @@ import { residentMemory } from "#bench/processor.ts";
 import { OURS, type Row, type Subject, atMost } from "#bench/row.ts";
 import { mac } from "#test/core/lease-fixtures.ts";
 import { addPod, addressOf } from "#test/e2e/runtime.ts";
-import { localCluster } from "#test/kit/local-cluster.ts";
+import { type LocalNode, localCluster } from "#test/kit/local-cluster.ts";
 import { namespaces } from "#test/kit/namespaces.ts";
-import { runVm } from "#test/kit/running-vm.ts";
+import { type RunningVm, runVm } from "#test/kit/running-vm.ts";
 import { WAIT_LIMIT_MS, waitFor } from "#test/kit/wait-for.ts";
 
 const OUTAGE = "outage, ms";
+const LONGEST = "longest outage, ms";
 const ROUTED = "until it is routed, ms";
 const MEMORY = "added memory, MiB";
 const WRITES = "idle writes";
@@ -22,6 +23,9 @@ const WRITES = "idle writes";
 const REST: Millis = 90 * SECOND;
 /** Two keys each, and etcd takes 128 operations. */
 const BATCH = 50;
+const EVACUATED = 100;
+/** Between the pings of each of those VMs. An outage is measured too long by up to twice this time. */
+const PING_EVERY: Millis = 50;
 
 /** A VM goes back and forth between two nodes that are not its home, and pings a pod of the third. */
 async function migrations(dist: string): Promise<Subject> {
@@ -44,6 +48,51 @@ async function migrations(dist: string): Promise<Subject> {
       old[Symbol.dispose]();
       if (!(await vm.reaches(pod))) throw new Error("the VM's address did not follow it");
       return { [OUTAGE]: performance.now() - begun };
+    },
+    [Symbol.asyncDispose]: () => kept.disposeAsync(),
+  };
+}
+
+/** All VMs of a node leave it in the same instant, and later come back. They ping a pod of a third node. */
+async function evacuations(dist: string): Promise<Subject> {
+  await using undo = new AsyncDisposableStack();
+  const { nodes } = undo.use(
+    await localCluster("etcd", [["--follow"], ["--follow"], []], { dist }),
+  );
+  const [home, other] = [nodes[0]!, nodes[1]!];
+  const { pod: namespace } = undo.use(await namespaces("pod"));
+  const pod = addressOf(await addPod(nodes[2]!, { id: "pod", namespace }));
+  const vms: RunningVm[] = [];
+  for (let count = 1; count <= EVACUATED; count++) {
+    await home.broker.ask("PUT", `/v1/vms/vm-${count}`, { macs: [mac(count)] });
+    vms.push(undo.use(await runVm(home, mac(count))));
+    await vms.at(-1)!.reaches(pod);
+  }
+
+  async function evacuate(from: LocalNode, to: LocalNode): Promise<Millis> {
+    await delay(5 * SECOND);
+    // Closing a tap takes the kernel many milliseconds. A group of them is deleted in one step.
+    const listed = await from.namespace.exec(["ip", "-j", "link", "show", "master", from.bridge]);
+    const taps: { ifname: string }[] = JSON.parse(listed);
+    const input = taps.map(({ ifname }) => `link set ${ifname} group 7\n`).join("");
+    await from.namespace.exec(["ip", "-batch", "-"], { input });
+    using old = new DisposableStack();
+    for (const vm of vms) old.use(vm.resumeOn(to));
+    await delay(SECOND);
+    const begun = performance.now();
+    const [, ...answered] = await Promise.all([
+      from.namespace.exec(["ip", "link", "delete", "group", "7"]),
+      ...vms.map((vm) => vm.reaches(pod, WAIT_LIMIT_MS, PING_EVERY)),
+    ]);
+    if (answered.includes(false)) throw new Error("an address did not follow its VM");
+    return performance.now() - begun;
+  }
+
+  const kept = undo.move();
+  return {
+    async sample() {
+      const [away, back] = [await evacuate(home, other), await evacuate(other, home)];
+      return { [LONGEST]: Math.max(away, back), "away, ms": away, "back, ms": back };
     },
     [Symbol.asyncDispose]: () => kept.disposeAsync(),
   };
@@ -117,7 +166,15 @@ export const moveRows: readonly Row[] = [
     rounds: 9,
     ours: migrations,
     peers: {},
-    goals: { "its traffic flows again": atMost(500, "ms", (of) => of(OURS, OUTAGE)) },
+    goals: { "its traffic flows again": atMost(200, "ms", (of) => of(OURS, OUTAGE)) },
+  },
+  {
+    name: "evacuation",
+    title: `${EVACUATED} VMs migrate at once`,
+    rounds: 5,
+    ours: evacuations,
+    peers: {},
+    goals: { "all have traffic again": atMost(2_000, "ms", (of) => of(OURS, LONGEST)) },
   },
   {
     name: "new-peer",

@@ -30,8 +30,8 @@ export interface RunningVm extends Disposable {
   readonly ip: string;
   /** Opens a tap there, and announces the VM. The old tap stays open until the result is disposed. */
   resumeOn(node: BridgeLocation): Disposable;
-  /** Pings through the cached gateway until an answer comes. False after `limit` milliseconds without one. */
-  reaches(target: string, limit?: number): Promise<boolean>;
+  /** Pings through the cached gateway, `every` so many milliseconds, until an answer comes. False after `limit` without one. */
+  reaches(target: string, limit?: number, every?: number): Promise<boolean>;
 }
 
 /** With `fixed`, the VM uses that address without DHCP. */
@@ -74,9 +74,9 @@ export async function runVm(node: BridgeLocation, mac: Mac, fixed?: string): Pro
       announce(tap, mac);
       return old;
     },
-    async reaches(target, limit = WAIT_LIMIT_MS) {
+    async reaches(target, limit = WAIT_LIMIT_MS, every = 5) {
       sequence++;
-      for (const end = performance.now() + limit; performance.now() < end; await delay(5)) {
+      for (const end = performance.now() + limit; performance.now() < end; await delay(every)) {
         if (isAnswered()) return true;
         ping(target);
       }
