@@ -7,6 +7,8 @@ export type CentralServer = AsyncDisposable & {
   readonly name: string;
   /** As --store takes it. */
   readonly url: string;
+  /** What it has stored lies there. */
+  readonly folder: string;
   /** SIGKILL, and waits for its end. */
   kill(): Promise<void>;
   /** Stands still, its connections open, or goes on. */
@@ -24,6 +26,7 @@ export const centralServers: Readonly<Record<string, (place: Place) => Promise<C
     return {
       name: "etcd",
       url: `etcd://${member.address}`,
+      folder: member.folder,
       kill: () => member.kill(),
       signal: (name) => member.signal(name),
       start: async () => member.start(),
@@ -35,6 +38,7 @@ export const centralServers: Readonly<Record<string, (place: Place) => Promise<C
     return {
       name: "Redis",
       url: `redis://${ip}:${server.port}`,
+      folder: server.folder,
       kill: () => server.end(),
       signal: (name) => server.kill(name),
       start: () => server.restart(),

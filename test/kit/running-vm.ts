@@ -82,6 +82,10 @@ export async function runVm(node: BridgeLocation, mac: Mac, fixed?: string): Pro
       }
       return false;
     },
-    [Symbol.dispose]: () => port[Symbol.dispose](),
+    [Symbol.dispose]() {
+      port[Symbol.dispose]();
+      // The number of a closed tap may be another file's by the next call.
+      port = { [Symbol.dispose]: () => undefined };
+    },
   };
 }
