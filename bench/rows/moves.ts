@@ -24,7 +24,7 @@ const REST: Millis = 90 * SECOND;
 /** Two keys each, and etcd takes 128 operations. */
 const BATCH = 50;
 const EVACUATED = 100;
-/** Between the pings of each of those VMs. An outage is measured too long by up to twice this time. */
+/** Between the pings of each of those VMs. An outage is measured too long by up to this time. */
 const PING_EVERY: Millis = 50;
 
 /** A VM goes back and forth between two nodes that are not its home, and pings a pod of the third. */

@@ -79,6 +79,8 @@ export async function runVm(node: BridgeLocation, mac: Mac, fixed?: string): Pro
       for (const end = performance.now() + limit; performance.now() < end; await delay(every)) {
         if (isAnswered()) return true;
         ping(target);
+        // The kernel mostly answers within the write, and the DHCP client empties a VM's first tap every few milliseconds.
+        if (isAnswered()) return true;
       }
       return false;
     },
