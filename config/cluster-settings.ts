@@ -45,7 +45,7 @@ export const clusterSettings = {
   }),
   follow: setting("switch", "follow", offByDefault, {
     meaning:
-      "Fetch the address of a VM that has just left another node (local, GKE; docs/cluster.md).",
+      "Fetch the address of a VM that has just left another node (local, GKE; docs/migration.md).",
     usedBy: ["daemon"],
   }),
   bgp: setting("switch", "bgp", offByDefault, {

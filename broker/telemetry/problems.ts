@@ -49,7 +49,14 @@ export function listProblems(sources: ProblemSources): Problem[] {
   if (cluster?.closed !== undefined) add("node-closed", cluster.closed);
   if (cluster !== undefined && cluster.lag > MAX_LAG)
     add("store-behind", problemOf("store-behind", cluster));
-  for (const { label, report } of health.reports()) add(label, report);
+  const reports = health.reports();
+  const portOf = ({ report }: (typeof reports)[number]) =>
+    typeof report === "string" ? undefined : report.port;
+  // An address that has not followed its VM is the cause of that port's dropped frames.
+  const stranded = new Set(reports.flatMap((one) => (one.label === "follow" && portOf(one)) || []));
+  for (const one of reports)
+    if (one.label !== "dropped frames" || !stranded.has(portOf(one) ?? ""))
+      add(one.label, one.report);
   for (const why of sources.changed) add("pool.json", problemOf(poolFileKey(why), { why }));
   if (sources.history !== undefined) add("history", sources.history);
   const rank = ({ severity }: Problem): number => (severity === "problem" ? 0 : 1);

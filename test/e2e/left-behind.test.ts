@@ -37,6 +37,7 @@ test.each(oneOf(FIREWALLS))("the old node's part after a migration, with %s", as
   await expect
     .poll(() => lb.reaches(ROUTER, 50).then(() => status(two)))
     .toContain("a paused source QEMU keeps its tap");
+  expect(await status(two)).not.toContain("are dropped");
   paused[Symbol.dispose]();
   expect(await lb.reaches(ROUTER)).toBe(true);
 
