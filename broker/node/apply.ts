@@ -20,6 +20,7 @@ import {
   nameProblems,
   positionProblems,
 } from "./forward-problems.ts";
+import { returnsViaHome } from "./nat-rules.ts";
 import { ipv6Obstacle, prefixOverlaps, readIpv6Host } from "./ipv6-host.ts";
 import { desiredDualStack, ipv6ForwardingKey } from "./ipv6.ts";
 import {
@@ -136,7 +137,7 @@ const restoresNat = (step: NodeStep): boolean =>
 
 /**
  * The kernel decides NAT at a flow's first packet. A flow that began without our rules stays untranslated for as long as it sends.
- * A flow that got a reply works, and stays.
+ * A flow that got a reply works, and stays, unless its replies depend on another node.
  */
 async function deleteUntranslatedFlows(
   network: NodeNetwork,
@@ -146,8 +147,9 @@ async function deleteUntranslatedFlows(
   const isGuest = (ip: Ip): boolean => subnets.some((subnet) => containsIp(subnet, ip));
   try {
     await ports.deleteFlows(
-      ({ original, reply, replied }) =>
-        replied === false && reply.destination === original.source && isGuest(original.source),
+      (flow) =>
+        flow.reply.destination === flow.original.source &&
+        (flow.replied === false ? isGuest(flow.original.source) : returnsViaHome(network, flow)),
     );
     return [];
   } catch (thrown) {

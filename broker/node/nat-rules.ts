@@ -1,6 +1,7 @@
 // The rules that masquerade what leaves the node, for either family.
 
-import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
+import { type Prefix, containsIp, formatPrefix } from "#core/address/prefix.ts";
+import type { Flow } from "#core/flow.ts";
 import { type BridgeBlocks, blocksOf, sharedSubnets } from "./bridge-blocks.ts";
 
 interface Translation extends BridgeBlocks {
@@ -39,6 +40,22 @@ function masqueradeRules(network: Translation, subnet: Prefix): readonly string[
     ...network.secondaryNics.map((nic) => `${source}-o ${nic} -j RETURN`),
     `${source}! -o ${network.bridge} -j MASQUERADE`,
   ];
+}
+
+const TCP = 6;
+
+/**
+ * A migrated VM sends before its subnet has a NAT rule here. The replies of such an untranslated flow pass the subnet's node, and
+ * stop when that node is down. A TCP connection would not survive a change of its source address.
+ */
+export function returnsViaHome(network: Translation, { original, reply }: Flow): boolean {
+  return (
+    network.masquerade &&
+    original.protocol !== TCP &&
+    original.destination === reply.source &&
+    (network.blocks ?? []).some(({ ips }) => ips?.includes(original.source)) &&
+    !network.noMasqueradeCidrs.some((cidr) => containsIp(cidr, original.destination))
+  );
 }
 
 /** iptables-save leaves out a destination that is everything. */
