@@ -5,6 +5,7 @@ import type { Claim } from "#core/decide/keep-address.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import { oneAtATime } from "#core/one-at-a-time.ts";
 import { type Millis, SECOND } from "#core/time.ts";
+import { batched } from "#cluster/batched-store.ts";
 import { moveAddress } from "#cluster/moves/make-move.ts";
 import type { CloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import { within } from "#io/wait.ts";
@@ -50,7 +51,7 @@ export function addressFetcher(options: FetchOptions): FetchAddress {
       using hands = options.openHands();
       await moveAddress(
         {
-          central,
+          central: batched(central),
           hands,
           now,
           signal,

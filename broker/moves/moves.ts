@@ -12,6 +12,7 @@ import type { LinkWitness } from "#core/ports.ts";
 import { isOfPool } from "#core/space/pool.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
 import { hasAddress, isHome } from "#core/holdings/holdings.ts";
+import { batched } from "#cluster/batched-store.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { type Move, leavingChanges } from "#cluster/moves/move-record.ts";
 import { type KnownMove, readMoves } from "#cluster/moves/read-moves.ts";
@@ -137,7 +138,8 @@ export function createMoves(options: MovesOptions): Moves {
 
   async function step(central: CentralStore, member: Member): Promise<Millis | undefined> {
     const { epoch, fence } = member;
-    const { store } = central;
+    const shared = batched(central);
+    const { store } = shared;
     const own = { node, epoch };
     const contestedIn = (all: readonly KnownMove[]): readonly KnownMove[] =>
       all.filter(({ move }) => repairsHere(move, own) && move.repair !== "asked");
@@ -204,8 +206,8 @@ export function createMoves(options: MovesOptions): Moves {
           isSame(move.to, own) && (await isHosted(options.link, ip, move.home))
             ? { refused: HOSTED }
             : await release(ip, move, {
-                unreachable: () => options.unreachable?.(central, move.to.node),
-                takesRecords: async () => !isSame(move.to, own) && takesRecords(central, move),
+                unreachable: () => options.unreachable?.(shared, move.to.node),
+                takesRecords: async () => !isSame(move.to, own) && takesRecords(shared, move),
               });
         if (done === undefined) due ??= SOON;
         else if (done.refused !== undefined) await record({ ...move, ...done });
