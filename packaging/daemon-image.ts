@@ -9,8 +9,8 @@ import { put, setTimes } from "./tree.ts";
 
 const PATH = ["/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
 /** The broker picks the iptables backend that holds the host's rules, so it needs both. */
-const FIREWALL = ["nft", "legacy"].flatMap((backend) =>
-  ["", "-save", "-restore"].map((verb) => `iptables-${backend}${verb}`),
+const FIREWALL = ["iptables-nft", "iptables-legacy", "ip6tables-nft", "ip6tables-legacy"].flatMap(
+  (backend) => ["", "-save", "-restore"].map((verb) => backend + verb),
 );
 /** By name in /bin. Unpacked packages lack the links that Debian's alternatives make. */
 const PROGRAMS: Readonly<Record<string, string>> = {
@@ -23,9 +23,11 @@ const PROGRAMS: Readonly<Record<string, string>> = {
   sh: "dash",
   iptables: "iptables-nft",
   "iptables-restore": "iptables-nft-restore",
+  ip6tables: "ip6tables-nft",
+  "ip6tables-restore": "ip6tables-nft-restore",
 };
 /** iptables loads these to read and write rules, the host's own included. */
-const EXTENSIONS = "xtables/lib{xt,ipt}_*.so";
+const EXTENSIONS = "xtables/lib{xt,ipt,ip6t}_*.so";
 /** The broker asks the host's CNI plugins for their versions, and some of them link these. */
 const PLUGIN_LIBRARIES = ["libresolv.so.2", "libpthread.so.0"];
 /** `install --plugin-only` copies those that a node lacks from the folder `cni` beside the program. */
