@@ -3,9 +3,11 @@
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { packageVersion } from "#packaging/package.ts";
+import { wrongIpv6Paths } from "./dual-stack.ts";
 import { ADDRESSES, type Lab, type NodeName, openLab } from "./lab.ts";
 import { joinBehindRouter } from "./routed-node.ts";
 import {
+  IPV6_PORTS,
   addressesOf,
   ask,
   podOn,
@@ -33,7 +35,7 @@ const eventually = <Value>(look: () => Promise<Value>) =>
   expect.poll(look, { interval: 1_000, timeout: 120_000 });
 
 /** `runtime` gives a folder of test/setup/containerd.sh, whose containerd asks the plugins for STATUS. */
-export function testClusterLife(runtime?: () => Promise<string>): void {
+export function testClusterLife(runtime?: () => Promise<string>, hasIpv6 = false): void {
   let lab: Lab;
   let failed = "";
   const vms: Record<string, string> = {};
@@ -42,7 +44,7 @@ export function testClusterLife(runtime?: () => Promise<string>): void {
     lab.kubectl(`get ${object} -o 'jsonpath={${path}}'`);
   const readiness = (node: NodeName) =>
     field(`node ${node}`, '.status.conditions[?(@.type=="Ready")].status');
-  const rangeOf = (node: NodeName) => field(`node ${node}`, ".spec.podCIDR");
+  const rangeOf = (node: NodeName) => lab.podCidr(node);
   const brokerOn = (node: NodeName) =>
     field(`pods ${BROKERS} --field-selector spec.nodeName=${node}`, ".items[*].metadata.name");
   const serves = async (node: NodeName) =>
@@ -58,13 +60,17 @@ export function testClusterLife(runtime?: () => Promise<string>): void {
     for (const node of ["one", "two"] as const)
       vms[`vm-${node}`] = await startVm(lab, node, `vm-${node}`);
   };
+  const brokenPaths = async () => [
+    ...(await wrongPaths(lab, vms)),
+    ...(hasIpv6 ? await wrongIpv6Paths(lab) : []),
+  ];
   const disable = async (node: NodeName) => {
     await lab.kubectl(`label node ${node} cocoon-net/disabled=true`);
     await eventually(() => brokerOn(node)).toBe("");
   };
 
   beforeAll(async () => {
-    lab = await openLab(await runtime?.());
+    lab = await openLab(await runtime?.(), hasIpv6);
     await startOutsideServer(lab);
   });
   afterAll(() => lab?.[Symbol.asyncDispose]());
@@ -83,6 +89,7 @@ export function testClusterLife(runtime?: () => Promise<string>): void {
     await eventually(() => readiness("one")).toBe("True");
     const pool = JSON.parse(await lab.node("one").sh("cat /var/lib/cocoon/net/pool.json"));
     expect(pool.subnet).toBe(await rangeOf("one"));
+    expect(pool.ipv6Prefix ?? "").toBe(await lab.podCidr("one", 6));
     const rights = await lab.kubectl(
       "auth can-i --list --as system:serviceaccount:kube-system:cocoon-net",
     );
@@ -96,7 +103,7 @@ export function testClusterLife(runtime?: () => Promise<string>): void {
     await startPods(lab);
     await startVms();
     await podsRun();
-    await eventually(() => wrongPaths(lab, vms)).toEqual([]);
+    await eventually(brokenPaths).toEqual([]);
     expect(await lab.control.sh(commandsOf("Check a node"))).not.toMatch(/^problem|systemctl/m);
   });
 
@@ -200,7 +207,7 @@ export function testClusterLife(runtime?: () => Promise<string>): void {
     await eventually(() => serves("one")).toBe(true);
     await startVms();
     expect(vms).toEqual(before);
-    await eventually(() => wrongPaths(lab, vms)).toEqual([]);
+    await eventually(brokenPaths).toEqual([]);
   });
 
   test("a deleted Node stops allocating, loses its route, and returns with its new range", async () => {
@@ -214,7 +221,7 @@ export function testClusterLife(runtime?: () => Promise<string>): void {
     expect(await startVm(lab, "two", "vm-new-tw0", 3)).toBe("");
 
     await lab.node("two").signal("kubelet", "KILL");
-    await startKubelet(lab.node("two"), ADDRESSES.two);
+    await startKubelet(lab.node("two"), ADDRESSES.two, hasIpv6);
     await eventually(() => cocoonNet("two", "status")).toContain(`but the pool is ${old}`);
     await lab.node("two").sh("ip link delete vm-two; ip link delete vm-new-tw0");
     await cocoonNet("two", `leases --force --forget ${vms["vm-two"]}`);
@@ -227,6 +234,11 @@ export function testClusterLife(runtime?: () => Promise<string>): void {
     const at = await addressesOf(lab);
     await eventually(() => ask(lab, "pod-two", at["pod-one"] ?? "")).toBe(
       `pod-one saw ${at["pod-two"]}`,
+    );
+    if (!hasIpv6) return;
+    const at6 = await addressesOf(lab, 6);
+    await eventually(() => ask(lab, "pod-two", `[${at6["pod-one"]}]:${IPV6_PORTS.server}`)).toBe(
+      `pod-one saw [${at6["pod-two"]}]`,
     );
   });
 
@@ -245,8 +257,9 @@ export function testClusterLife(runtime?: () => Promise<string>): void {
         ["bridge", "loopback", "portmap"].map((name) => `/opt/cni/bin/${name}`),
       );
       expect(
-        await machine.sh("ip -4 address; ip route; iptables-save; nft list tables"),
+        await machine.sh("ip -4 address; ip route; iptables-save; ip6tables-save; nft list tables"),
       ).not.toMatch(/cni0|cocoon|via 192\.0\.2\.1\d/i);
+      expect(await machine.sh("ip -6 address; ip -6 route")).not.toContain("fd00:88");
     }
     // teardown deletes only a bridge that the broker made. On node one, the waiting pods may have made it.
     expect(await lab.node("two").sh("ip link")).not.toContain("cni0");

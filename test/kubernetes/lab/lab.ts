@@ -24,6 +24,9 @@ export interface Lab extends AsyncDisposable {
   /** Every script starts here. It holds a copy of deploy/. */
   readonly folder: string;
   readonly control: Machine;
+  /** The cluster is dual-stack. */
+  readonly hasIpv6: boolean;
+  podCidr(name: NodeName, family?: 4 | 6): Promise<string>;
   node(name: NodeName): Machine;
   /** Starts the node, after cutting its power if it runs. */
   powerOn(name: NodeName, mode: ProxyMode): Promise<void>;
@@ -34,7 +37,7 @@ export interface Lab extends AsyncDisposable {
 }
 
 /** `runtime` is a folder of test/setup/containerd.sh; without it, the nodes run the machine's containerd. */
-export async function openLab(runtime?: string): Promise<Lab> {
+export async function openLab(runtime: string | undefined, hasIpv6: boolean): Promise<Lab> {
   await using undo = new AsyncDisposableStack();
   const folder = undo.use(await temporaryFolder()).path;
   // An overlay's upper layer must not lie on an overlay, which /tmp may be.
@@ -49,7 +52,7 @@ export async function openLab(runtime?: string): Promise<Lab> {
     LAB_NODE: process.execPath,
   };
   const control = undo.use(await boot(folder, "control", env));
-  await startControlPlane(control, folder);
+  await startControlPlane(control, folder, hasIpv6);
   cpSync(join(ROOT, "deploy"), join(folder, "deploy"), { recursive: true });
   const images = [await buildImage(join(folder, "busybox")), buildBrokerImage(folder)];
   const nodes = new Map<NodeName, Machine>();
@@ -60,6 +63,11 @@ export async function openLab(runtime?: string): Promise<Lab> {
   return {
     folder,
     control,
+    hasIpv6,
+    async podCidr(name, family = 4) {
+      const ranges = await control.sh(`kubectl get node ${name} -o 'jsonpath={.spec.podCIDRs[*]}'`);
+      return ranges.split(" ").find((range) => range.includes(":") === (family === 6)) ?? "";
+    },
     node(name) {
       const machine = nodes.get(name);
       if (machine === undefined) throw new Error(`the node ${name} is not running`);
@@ -70,13 +78,13 @@ export async function openLab(runtime?: string): Promise<Lab> {
       await nodes.get(name)?.[Symbol.asyncDispose]();
       const machine = await boot(folder, name, env);
       nodes.set(name, machine);
-      await plugIn(machine, control, ADDRESSES[name]);
+      await plugIn(machine, control, ADDRESSES[name], hasIpv6);
       await startRuntime(machine);
       if (isNew)
         for (const image of images) await machine.sh(`ctr -n k8s.io image import ${image}`);
       if (isNew && runtime !== undefined) await machine.sh(`cp -r ${runtime}/plugins /opt/cni/bin`);
-      await startKubelet(machine, ADDRESSES[name]);
-      await startProxy(machine, mode);
+      await startKubelet(machine, ADDRESSES[name], hasIpv6);
+      await startProxy(machine, mode, hasIpv6);
     },
     async powerOff(name) {
       await nodes.get(name)?.[Symbol.asyncDispose]();

@@ -20,15 +20,12 @@ export async function joinBehindRouter(lab: Lab): Promise<void> {
         ?.toSorted() ?? []
     );
   }
-  await lab.control.sh("sysctl -qw net.ipv4.ip_forward=1");
+  await lab.control.sh("sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1");
   await lab.powerOn("three", "iptables");
   await lab.kubectl("apply -f -", podOn("three", "pod-three"));
   await lab.kubectl("wait --for=condition=Ready pod pod-three --timeout=170s");
   const routes: string[] = [];
-  for (const name of names)
-    routes.push(
-      `${await lab.kubectl(`get node ${name} -o 'jsonpath={.spec.podCIDR}'`)} via ${ADDRESSES[name]}`,
-    );
+  for (const name of names) routes.push(`${await lab.podCidr(name)} via ${ADDRESSES[name]}`);
   await eventually(() => requestedBy("three")).toEqual(routes.toSorted());
 
   for (const route of routes) await lab.control.sh(`ip route add ${route}`);

@@ -4,13 +4,16 @@ import { IMAGE_NAME } from "#test/containerd/image.ts";
 import { ROUTER } from "./control-plane.ts";
 import { ADDRESSES, type Lab, type NodeName } from "./lab.ts";
 
-const NODES = ["one", "two"] as const;
+export const NODES = ["one", "two"] as const;
 const NODE_PORTS = { one: 30_001, two: 30_002 };
 const HOST_PORT = 8080;
+/** The servers' port for IPv6, its hostPort, and each node's nodePort. */
+export const IPV6_PORTS = { server: 86, host: 8086, one: 30_061, two: 30_062 } as const;
 
 const server = (name: string, folder: string, flags = ""): string =>
   `busybox mkdir -p ${folder}/cgi-bin; cd ${folder}
   printf '#!/bin/sh\\necho; echo ${name} saw $REMOTE_ADDR\\n' >cgi-bin/who; busybox chmod +x cgi-bin/who
+  busybox httpd -p [::]:${IPV6_PORTS.server} >/dev/null 2>&1
   exec busybox httpd ${flags} -p 0.0.0.0:80 >/dev/null 2>&1`;
 
 export const podOn = (node: NodeName, name: string, ports: readonly object[] = []) => ({
@@ -36,20 +39,28 @@ export const podOn = (node: NodeName, name: string, ports: readonly object[] = [
 
 /** Two pods on each node, and a Service in front of the first. */
 export async function startPods(lab: Lab): Promise<void> {
-  const items = NODES.flatMap((node) => [
-    podOn(node, `web-${node}`, [{ containerPort: 80, hostPort: HOST_PORT }]),
-    podOn(node, `pod-${node}`),
-    {
-      apiVersion: "v1",
-      kind: "Service",
-      metadata: { name: `web-${node}` },
-      spec: {
-        type: "NodePort",
-        externalTrafficPolicy: "Local",
-        selector: { name: `web-${node}` },
-        ports: [{ port: 80, nodePort: NODE_PORTS[node] }],
-      },
+  const service = (name: string, node: NodeName, port: object, families: object) => ({
+    apiVersion: "v1",
+    kind: "Service",
+    metadata: { name: `${name}-${node}` },
+    spec: {
+      type: "NodePort",
+      externalTrafficPolicy: "Local",
+      selector: { name: `web-${node}` },
+      ports: [port],
+      ...families,
     },
+  });
+  const items = NODES.flatMap((node) => [
+    podOn(node, `web-${node}`, [
+      { containerPort: 80, hostPort: HOST_PORT },
+      { containerPort: IPV6_PORTS.server, hostPort: IPV6_PORTS.host },
+    ]),
+    podOn(node, `pod-${node}`),
+    service("web", node, { port: 80, nodePort: NODE_PORTS[node] }, { ipFamilies: ["IPv4"] }),
+    ...(lab.hasIpv6
+      ? [service("web6", node, { port: IPV6_PORTS.server, nodePort: IPV6_PORTS[node] }, {})]
+      : []),
   ]);
   await lab.kubectl("apply -f -", { apiVersion: "v1", kind: "List", items });
 }
@@ -76,18 +87,22 @@ export const startOutsideServer = (lab: Lab): Promise<string> =>
   lab.control.sh(server("outside", "/run/outside"));
 
 /** Pods by name, and Services as `service/NAME`. */
-export async function addressesOf(lab: Lab): Promise<Record<string, string>> {
+export async function addressesOf(lab: Lab, family: 4 | 6 = 4): Promise<Record<string, string>> {
   const { items } = JSON.parse(await lab.kubectl("get pods,services -o json"));
+  const ofFamily = (ips: { ip: string }[] = []) =>
+    ips.find(({ ip }) => ip.includes(":") === (family === 6))?.ip;
   return Object.fromEntries(
     items.map(({ kind, metadata, spec, status }: (typeof items)[number]) =>
-      kind === "Pod" ? [metadata.name, status.podIP] : [`service/${metadata.name}`, spec.clusterIP],
+      kind === "Pod"
+        ? [metadata.name, ofFamily(status.podIPs)]
+        : [`service/${metadata.name}`, spec.clusterIP],
     ),
   );
 }
 
 /** `from` is a pod, `vm-NODE`, a node or `outside`. */
 export async function ask(lab: Lab, from: string, target: string): Promise<string> {
-  const get = `busybox timeout 3 busybox wget -qO- http://${target}/cgi-bin/who`;
+  const get = `busybox timeout 3 busybox wget -qO- 'http://${target}/cgi-bin/who'`;
   const node = NODES.find((name) => from.endsWith(name));
   const machine = node !== undefined && /^(vm-|one|two)/.test(from) ? lab.node(node) : lab.control;
   const script = from.startsWith("vm-")

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { IMAGE_NAME } from "#test/containerd/image.ts";
 import { run } from "#test/kit/process.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
-import { POD_RANGE, ROUTER } from "./control-plane.ts";
+import { ROUTER, byFamily, ipv6Of, podRanges } from "./control-plane.ts";
 import type { Machine } from "./machine.ts";
 
 export type ProxyMode = "iptables" | "nftables";
@@ -38,7 +38,12 @@ const KUBELET = {
   resolvConf: "",
 };
 
-export async function plugIn(machine: Machine, control: Machine, address: string): Promise<void> {
+export async function plugIn(
+  machine: Machine,
+  control: Machine,
+  address: string,
+  hasIpv6: boolean,
+): Promise<void> {
   const port = `port${machine.pid}`;
   const mac = `02:00:00:00:00:${address.split(".").at(-1)}`;
   const link = `link add ${port} netns ${control.pid} type veth peer eth0 address ${mac} netns ${machine.pid}`;
@@ -52,6 +57,11 @@ export async function plugIn(machine: Machine, control: Machine, address: string
   await machine.sh(
     `ip link set eth0 up; ip address add ${address}/24 dev eth0; ip route add default via ${router}`,
   );
+  if (!hasIpv6) return;
+  if (router !== ROUTER) await control.sh(`ip address add ${ipv6Of(router)}/64 dev ${port} nodad`);
+  await machine.sh(
+    `ip address add ${ipv6Of(address)}/64 dev eth0 nodad; ip route add default via ${ipv6Of(router)}`,
+  );
 }
 
 export async function startRuntime(machine: Machine): Promise<void> {
@@ -62,17 +72,21 @@ export async function startRuntime(machine: Machine): Promise<void> {
   });
 }
 
-export async function startKubelet(machine: Machine, address: string): Promise<void> {
+export async function startKubelet(
+  machine: Machine,
+  address: string,
+  hasIpv6: boolean,
+): Promise<void> {
   await machine.sh("cat >/etc/kubelet.json", JSON.stringify(KUBELET));
   await machine.service(
     "kubelet",
-    `kubelet --kubeconfig=kubeconfig --config=/etc/kubelet.json --node-ip=${address}`,
+    `kubelet --kubeconfig=kubeconfig --config=/etc/kubelet.json --node-ip=${byFamily(hasIpv6, address)}`,
   );
 }
 
-export const startProxy = (machine: Machine, mode: ProxyMode): Promise<void> =>
+export const startProxy = (machine: Machine, mode: ProxyMode, hasIpv6: boolean): Promise<void> =>
   machine.service(
     "proxy",
-    `kube-proxy --kubeconfig=kubeconfig --proxy-mode=${mode} --cluster-cidr=${POD_RANGE} \
+    `kube-proxy --kubeconfig=kubeconfig --proxy-mode=${mode} --cluster-cidr=${podRanges(hasIpv6)} \
       --oom-score-adj=0 --conntrack-max-per-core=0`,
   );
