@@ -6,7 +6,8 @@ import { twinOf } from "#core/address/twin.ts";
 import { listFirst } from "#core/first-few.ts";
 import { type RemoteVm, clusterHosts } from "#core/ledger/cluster-hosts.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
-import { type VmHosts, vmHosts } from "#core/ledger/vm-hosts.ts";
+import type { Change } from "#core/ledger/record.ts";
+import { VmHostTable, type VmHosts } from "#core/ledger/vm-hosts.ts";
 import { MINUTE, type Millis } from "#core/time.ts";
 import { problemOf } from "#core/problems/table.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
@@ -20,10 +21,12 @@ const MAX_BYTES = 32 * 1024 * 1024;
 const SHOWN = 5;
 const [FILE, NAMES, CLUSTER] = ["hosts-file", "vm-names", "cluster-names"] as const;
 
+type Changes = readonly Change[];
+
 export interface HostsFileOptions {
   readonly folder: string;
   readonly ledger: Ledger;
-  readonly onCommit: (action: () => void) => void;
+  readonly onCommit: (action: (changes: Changes, inverses: readonly Changes[]) => void) => void;
   /** The node's IPv6 prefix. `isShared`: the other nodes have the same one. */
   readonly ipv6?: () => { readonly prefix: Prefix | undefined; readonly isShared: boolean };
   readonly health: Pick<Health, "warn" | "clear">;
@@ -36,7 +39,8 @@ export function createHostsFile(options: HostsFileOptions): Keeper {
   const [path, clusterPath] = [`${folder}/vms`, `${folder}/cluster`];
   /** Undefined until the store has answered. Until then, the last broker's file stays. */
   let remote: readonly RemoteVm[] | undefined;
-  let hasNames = false;
+  const table = new VmHostTable(ledger);
+  let readWholeAt = performance.now();
   const keeper = createKeeper({
     name: "hosts file",
     period: MINUTE,
@@ -44,10 +48,14 @@ export function createHostsFile(options: HostsFileOptions): Keeper {
     trouble: ({ message: why }) => health.warn(FILE, problemOf(FILE, { path, why })),
     recovered: () => health.clear(FILE),
     async look() {
-      const own = vmHosts(ledger);
+      // The table may have read a change that a failed commit has undone since.
+      if (performance.now() - readWholeAt >= MINUTE) {
+        table.forget();
+        readWholeAt = performance.now();
+      }
+      const own = table.read();
       const all = remote && clusterHosts(own, remote);
       const { colliding } = all ?? own;
-      hasNames = own.entries.length + own.colliding.length > 0;
       const names = listFirst(
         colliding.map((name) => `"${name}"`),
         SHOWN,
@@ -71,9 +79,8 @@ export function createHostsFile(options: HostsFileOptions): Keeper {
     remote = vms;
     keeper.touch();
   });
-  onCommit(() => {
-    const mayHaveNames = !ledger.names.named().next().done || !ledger.vms.all().next().done;
-    if (hasNames || mayHaveNames) keeper.touch();
+  onCommit((changes, inverses) => {
+    if (table.follow([changes, ...inverses].flat())) keeper.touch();
   });
   return keeper;
 }
@@ -81,7 +88,10 @@ export function createHostsFile(options: HostsFileOptions): Keeper {
 const textOf = (whose: string, { entries }: VmHosts, twin: (ip: Ip) => Ip | undefined): string =>
   `# The trusted names of ${whose} VMs. cocoon-net replaces this file.\n` +
   entries
-    .flatMap(({ ip, name }) => [ip, twin(ip) ?? []].flat().map((one) => `${one} ${name}\n`))
+    .map(({ ip, name }) => {
+      const ipv6 = twin(ip);
+      return `${ip} ${name}\n${ipv6 === undefined ? "" : `${ipv6} ${name}\n`}`;
+    })
     .join("");
 
 /** Returns whether it replaced the file. */

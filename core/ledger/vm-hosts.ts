@@ -3,6 +3,8 @@
 import { type Ip, type Mac, ipFamily } from "#core/address/address.ts";
 import type { Lease } from "./lease.ts";
 import type { Ledger } from "./ledger.ts";
+import type { Change, LedgerRecord } from "./record.ts";
+import type { Reservation } from "./reservations.ts";
 import { vmNameOf } from "./vm.ts";
 
 export interface VmHosts {
@@ -38,27 +40,90 @@ export function trustedHostName(ledger: Ledger, mac: Mac): string | undefined {
   return name === undefined ? undefined : hostNameOf(name);
 }
 
-/** Reads only the named leases and the VM records. A host name that a guest sent is in neither. */
-export function vmHosts(ledger: Ledger): VmHosts {
-  const names = new Set([
-    ...ledger.names.named(),
-    ...Array.from(ledger.vms.all(), (vm) => vm.name),
-  ]);
-  const found = [...names].flatMap((given) =>
-    addressesOf(ledger, given).map((ip) => ({ given, name: hostNameOf(given), ip })),
-  );
-  const groups = [...Map.groupBy(found, ({ name }) => name.toLowerCase())];
-  // A derived name never displaces a VM that was given that name.
-  const owners = groups.map(([, group]) =>
-    group.length === 1 ? group : group.filter(({ given, name }) => given === name),
-  );
-  return {
-    entries: owners
-      .flatMap((group) => (group.length === 1 ? group : []))
-      .map(({ name, ip }) => ({ name, ip }))
-      .toSorted((one, other) => (one.name < other.name ? -1 : 1)),
-    colliding: groups.flatMap(([name, group]) => (group.length > 1 ? name : [])).toSorted(),
-  };
+interface Candidate {
+  /** The VM's name, from which `name` may be derived. */
+  readonly given: string;
+  readonly name: string;
+  readonly ip: Ip;
+}
+
+/** The entries of one ledger. It reads only the named leases and the VM records; a host name that a guest sent is in neither. */
+export class VmHostTable {
+  readonly #ledger: Ledger;
+  /** By host name in lower case. */
+  readonly #candidates = new Map<string, readonly Candidate[]>();
+  /** The VM names to read again. Undefined: all of them. */
+  #outdated: Set<string> | undefined;
+
+  constructor(ledger: Ledger) {
+    this.#ledger = ledger;
+  }
+
+  /** Takes the changes of a commit together with their inverses. Returns whether an entry may have changed. */
+  follow(changes: readonly Change[]): boolean {
+    for (const change of changes)
+      for (const name of change.op === "put" ? namesOf(this.#ledger, change.record) : [])
+        if (name !== undefined) this.#outdated?.add(name);
+    return this.#outdated?.size !== 0;
+  }
+
+  /** The next `read` reads every name. */
+  forget(): void {
+    this.#outdated = undefined;
+  }
+
+  read(): VmHosts {
+    const ledger = this.#ledger;
+    if (this.#outdated === undefined) this.#candidates.clear();
+    const names =
+      this.#outdated ??
+      new Set([...ledger.names.named(), ...Array.from(ledger.vms.all(), (vm) => vm.name)]);
+    for (const given of names) this.#update(given);
+    this.#outdated = new Set();
+    const entries: { name: string; ip: Ip }[] = [];
+    const colliding: string[] = [];
+    for (const [key, group] of this.#candidates) {
+      if (group.length > 1) colliding.push(key);
+      // A derived name never displaces a VM that was given that name.
+      const owners = group.length === 1 ? group : group.filter(({ given, name }) => given === name);
+      const [owner] = owners;
+      if (owner !== undefined && owners.length === 1)
+        entries.push({ name: owner.name, ip: owner.ip });
+    }
+    return {
+      entries: entries.toSorted((one, other) => (one.name < other.name ? -1 : 1)),
+      colliding: colliding.toSorted(),
+    };
+  }
+
+  #update(given: string): void {
+    const name = hostNameOf(given);
+    const key = name.toLowerCase();
+    const group = [
+      ...(this.#candidates.get(key) ?? []).filter((other) => other.given !== given),
+      ...addressesOf(this.#ledger, given).map((ip) => ({ given, name, ip })),
+    ];
+    if (group.length === 0) this.#candidates.delete(key);
+    else this.#candidates.set(key, group);
+  }
+}
+
+/** The VM names for which `addressesOf` reads this record. */
+function namesOf(ledger: Ledger, record: LedgerRecord): readonly (string | undefined)[] {
+  const ofMac = (mac: Mac | undefined): string | undefined => mac && ledger.vms.ofMac(mac)?.name;
+  const ofHolder = ({ holder }: Reservation): string | undefined =>
+    holder.kind === "mac" ? ofMac(holder.name) : holder.name;
+  if (record.kind === "vm") return [record.vm.name];
+  if (record.kind === "reservation") return [ofHolder(record.reservation)];
+  if (record.kind !== "lease") return [];
+  const { ip, mac, owner } = record.lease;
+  const reservation = ledger.reservations.at(ip);
+  return [
+    vmNameOf(record.lease),
+    ofMac(mac),
+    ofMac(owner?.kind === "guest" ? owner.mac : undefined),
+    reservation && ofHolder(reservation),
+  ];
 }
 
 /** One address for each VM that has the name. */

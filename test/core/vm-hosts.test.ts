@@ -3,8 +3,15 @@
 import { expect, test } from "vitest";
 import { ip } from "#core/address/address.ts";
 import { Ledger } from "#core/ledger/ledger.ts";
-import { putLease } from "#core/ledger/record.ts";
-import { hostNameOf, trustedHostName, vmHosts } from "#core/ledger/vm-hosts.ts";
+import {
+  deleteLease,
+  putLease,
+  putReservation,
+  putVm,
+  reservationKey,
+  vmKey,
+} from "#core/ledger/record.ts";
+import { VmHostTable, hostNameOf, trustedHostName } from "#core/ledger/vm-hosts.ts";
 import { client } from "#test/kit/client-packet.ts";
 import { fc } from "#test/kit/property.ts";
 import { guestAt } from "#test/stores/lease-at.ts";
@@ -39,11 +46,58 @@ test("the hosts file and DHCP use the derived name, unless another VM has it", (
     ledger.apply([putLease({ ...lease, guest: { vmID } })]);
   }
   expect(trustedHostName(ledger, client(0))).toBe("shop-db");
-  expect(vmHosts(ledger)).toEqual({
+  expect(new VmHostTable(ledger).read()).toEqual({
     entries: [
       { name: "a-b", ip: "10.0.0.4" },
       { name: "shop-db", ip: "10.0.0.2" },
     ],
     colliding: ["a-b", "c-d"],
   });
+});
+
+test("a table that follows the commits equals one that reads the whole ledger", () => {
+  const index = fc.nat(3);
+  const name = fc.constantFrom("a_b", "a-b", "A-b", "c");
+  const at = (host: number) => ip(`10.0.0.${host + 2}`);
+  // Decisions give each MAC to one record, and each address to one reservation.
+  const records = ["a_b", "a-b", "A-b", "c"].map((vm, number) => ({
+    vm: { name: vm, macs: [client(number)], sources: [] },
+    holder:
+      number % 2 === 0
+        ? ({ kind: "mac", name: client(number) } as const)
+        : ({ kind: "vm", name: vm } as const),
+    ip: at(number),
+  }));
+  const record = fc.constantFrom(...records);
+  const change = fc.oneof(
+    fc
+      .tuple(index, index, fc.option(name))
+      .map(([host, mac, vmID]) =>
+        putLease({ ...guestAt(at(host), client(mac)), ...(vmID !== null && { guest: { vmID } }) }),
+      ),
+    index.map((host) => deleteLease(at(host))),
+    record.map(({ vm }) => putVm(vm)),
+    record.map(({ holder, ip: reserved }) => putReservation({ holder, ip: reserved })),
+    record.map(({ vm }) => ({ op: "delete", key: vmKey(vm.name) }) as const),
+    record.map(({ holder }) => ({ op: "delete", key: reservationKey(holder) }) as const),
+  );
+  fc.assert(
+    fc.property(fc.array(fc.array(change, { maxLength: 3 }), { size: "medium" }), (commits) => {
+      const ledger = new Ledger();
+      const table = new VmHostTable(ledger);
+      let shown = table.read();
+      for (const changes of commits) {
+        if (table.follow([...changes, ...ledger.apply(changes)])) shown = table.read();
+        expect(shown).toEqual(new VmHostTable(ledger).read());
+      }
+    }),
+  );
+});
+
+test("a VM without a name changes no entry", () => {
+  const ledger = new Ledger();
+  ledger.apply([putVm({ name: "db", macs: [client(1)], sources: [] })]);
+  const table = new VmHostTable(ledger);
+  table.read();
+  expect(table.follow([putLease(guestAt(ip("10.0.0.2"), client(2)))])).toBe(false);
 });
