@@ -2,7 +2,7 @@
 
 import { hostname } from "node:os";
 import { delimiter, join, resolve } from "node:path";
-import { env } from "node:process";
+import { env, pid } from "node:process";
 import { parseEnv } from "node:util";
 import * as z from "zod/mini";
 import { withoutLength } from "#core/address/address.ts";
@@ -124,6 +124,13 @@ export function notifyEnvironment(
   return microseconds > 0 && Number.isSafeInteger(microseconds)
     ? { socket, watchdogMicroseconds: microseconds }
     : { socket };
+}
+
+/** The descriptors that systemd has passed to this process, by name; sd_listen_fds(3). They begin at 3. */
+export function passedDescriptors(): ReadonlyMap<string, number> {
+  if (env["LISTEN_PID"] !== String(pid)) return new Map();
+  const names = (env["LISTEN_FDNAMES"] ?? "").split(":").slice(0, Number(env["LISTEN_FDS"]));
+  return new Map(names.map((name, index) => [name, 3 + index]));
 }
 
 /** Variables that name a cloud's credentials, endpoints and proxies (docs/gke.md, docs/volcengine.md); no others are read. */

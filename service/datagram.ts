@@ -7,30 +7,54 @@ const AF_UNIX = 1;
 const SOCK_DGRAM = 2;
 const SOCK_CLOEXEC = 0o2000000;
 const MSG_DONTWAIT = 0x40;
+const [SOL_SOCKET, SCM_RIGHTS] = [1, 1];
 
 const libc = koffi.load("libc.so.6");
 const openSocket = libc.func("int socket(int, int, int)") as (
   ...of: [family: number, type: number, protocol: number]
 ) => number;
 const close = libc.func("int close(int)") as (fd: number) => number;
-const sendto = libc.func(
-  "int64_t sendto(int, const void *, size_t, int, const void *, uint32_t)",
-) as (
-  ...of: [fd: number, bytes: Buffer, size: number, flags: number, to: Buffer, toSize: number]
+const sendmsg = libc.func("int64_t sendmsg(int, const void *, int)") as (
+  ...of: [fd: number, message: Buffer, flags: number]
 ) => number;
 
 /**
  * Answers with the system's name of what went wrong, such as ENOENT, or undefined when the datagram is sent. Never waits: a
  * listener whose queue is full is EAGAIN. Each datagram has a socket of its own, so that a restarted listener is found again.
  */
-export function sendDatagram(path: string, text: string): string | undefined {
+export function sendDatagram(path: string, text: string, fd?: number): string | undefined {
   const socket = openDatagramSocket();
-  const bytes = Buffer.from(text, "utf8");
-  const address = unixAddress(path);
-  const sent = sendto(socket, bytes, bytes.length, MSG_DONTWAIT, address, address.length);
+  const message = messageOf(unixAddress(path), Buffer.from(text, "utf8"), rightsOf(fd));
+  const sent = sendmsg(socket, message, MSG_DONTWAIT);
   const fault = sent < 0 ? getSystemErrorName(-koffi.errno()) : undefined;
   close(socket);
   return fault;
+}
+
+/** struct msghdr and its struct iovec on 64-bit Linux. The parts follow them, so that one buffer keeps all alive. */
+function messageOf(address: Buffer, bytes: Buffer, control: Buffer): Buffer {
+  const [vectorAt, controlAt] = [56, 72];
+  const message = Buffer.concat([Buffer.alloc(controlAt), control, address, bytes]);
+  const point = (field: number, offset: number, length: number): void => {
+    message.writeBigUInt64LE(BigInt(koffi.address(message)) + BigInt(offset), field);
+    message.writeUInt32LE(length, field + 8);
+  };
+  point(0, controlAt + control.length, address.length);
+  point(16, vectorAt, 1);
+  point(32, controlAt, control.length);
+  point(vectorAt, message.length - bytes.length, bytes.length);
+  return message;
+}
+
+/** struct cmsghdr that passes the descriptor to the receiver; cmsg(3). */
+function rightsOf(fd: number | undefined): Buffer {
+  if (fd === undefined) return Buffer.alloc(0);
+  const control = Buffer.alloc(24);
+  control.writeUInt32LE(20, 0);
+  control.writeInt32LE(SOL_SOCKET, 8);
+  control.writeInt32LE(SCM_RIGHTS, 12);
+  control.writeInt32LE(fd, 16);
+  return control;
 }
 
 /** Without a descriptor left the number is negative, and what is done with it fails by EBADF. */

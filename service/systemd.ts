@@ -9,12 +9,14 @@ export interface Notifier {
   /** Sends WATCHDOG=1 at half the time that systemd allows, as long as `healthy` says so. */
   startWatchdog(healthy: () => boolean): void;
   stopping(): void;
+  /** Has systemd keep a copy of the descriptor. The next process gets it under this name, unless the service was stopped. */
+  readonly store: (name: string, fd: number) => void;
   /** Ends the watchdog. */
   close(): void;
 }
 
 /** Sends one datagram to a Unix socket, and answers with what went wrong, if anything. */
-export type SendDatagram = (path: string, text: string) => string | undefined;
+export type SendDatagram = (path: string, text: string, fd?: number) => string | undefined;
 
 /** Without a socket every method does nothing. `onError` hears once of each kind of failure; the service goes on. */
 export function createNotifier(options: {
@@ -24,9 +26,9 @@ export function createNotifier(options: {
   readonly onError: (message: string) => void;
 }): Notifier {
   const told = new Set<string>();
-  const send = (message: string): void => {
+  const send = (message: string, fd?: number): void => {
     if (options.socket === undefined) return;
-    const fault = options.sendDatagram(options.socket, message);
+    const fault = options.sendDatagram(options.socket, message, fd);
     if (fault === undefined || told.has(fault)) return;
     told.add(fault);
     options.onError(`cannot notify systemd on ${options.socket}: ${fault}`);
@@ -43,6 +45,8 @@ export function createNotifier(options: {
       watchdog.unref();
     },
     stopping: () => send("STOPPING=1\nSTATUS=stopping"),
+    // systemd would otherwise close a socket whose queue has overflowed.
+    store: (name, fd) => send(`FDSTORE=1\nFDNAME=${name}\nFDPOLL=0`, fd),
     close() {
       clearInterval(watchdog);
     },

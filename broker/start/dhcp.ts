@@ -5,6 +5,7 @@ import { ipv6PrefixOf } from "#state/pool-ipv6.ts";
 import { type DhcpServer, type VmLeasing, createDhcpServer } from "#broker/dhcp/server.ts";
 import { dhcpRequest } from "#broker/firewall/paths.ts";
 import { createLostRequests } from "#broker/guards/lost-requests.ts";
+import { missedRequests } from "#broker/guards/missed-requests.ts";
 import { type RogueWatch, rogueWatchOf } from "#broker/guards/rogue-watch.ts";
 import type { Keeper } from "#broker/keeper.ts";
 import { interfaceIndex } from "#broker/linux/libc.ts";
@@ -13,6 +14,7 @@ import { openDhcpSocket } from "#broker/linux/packets/dhcp-socket.ts";
 import { openReplyTap } from "#broker/linux/packets/reply-tap.ts";
 import { openPortMtus } from "#broker/linux/port-mtu.ts";
 import { followDhcpSettings } from "#broker/setup/dhcp-settings.ts";
+import { gatewayOf } from "#broker/setup/node-pool.ts";
 import { createDhcpKeeper } from "#broker/setup/socket-keeper.ts";
 import { type Task, after } from "#broker/task.ts";
 import type { SharedWithIpv4 } from "./ipv6-vms.ts";
@@ -45,9 +47,16 @@ export async function openDhcp(
     }),
   );
   const portMtu = opened.use(openPortMtus()).of;
+  const { links } = services.bridge;
+  const missed = missedRequests(host.kernel.logs?.requests, {
+    isPort: (index) => links.isOnBridge(links.get(index)),
+    isGateway: (ip) => gatewayOf(served.recorded, ip) === ip,
+  });
+  const missedPorts = new WeakMap(missed.map(({ datagram, port }) => [datagram, port]));
   const server = createDhcpServer({
     socket: {
       receive(handler) {
+        for (const { datagram, source } of missed.splice(0)) handler(datagram, source);
         socket.receive(handler);
         guards.receive(handler);
       },
@@ -57,7 +66,8 @@ export async function openDhcp(
           .catch((error: Error) => trouble({ kind: "dhcp-reply" }, error)),
     },
     leasing,
-    findPort: guards.findPort,
+    findPort: (datagram, request) =>
+      missedPorts.get(datagram) ?? guards.findPort(datagram, request),
     nameOf: (mac) => trustedHostName(services.ledger, mac),
     portMtu,
     settings: settings.current(),

@@ -18,7 +18,7 @@ import { readBounded } from "#state/read-bounded.ts";
 import { replaceFile } from "#state/replace-file.ts";
 import { asError } from "#core/errors.ts";
 import { problemOf } from "#core/problems/table.ts";
-import type { Config } from "#config/load.ts";
+import { type Config, passedDescriptors } from "#config/load.ts";
 import { omitsDrops } from "#config/pool-overrides.ts";
 import { openLedger } from "#broker/stores/ledger-folder.ts";
 import { type Netlink, openNetlink } from "#broker/linux/netlink/netlink.ts";
@@ -119,7 +119,7 @@ export async function open(
   await storeGuards(config, health);
   notifier.status("reading the ledger");
   const served = createServed({ config, recorded, addresses, log: telemetry.log, health });
-  const adapters = await openAdapters(config, served, clock, health, signal, opened);
+  const adapters = await openAdapters(config, served, clock, health, notifier, signal, opened);
   const bootId = readBootId();
   const parts = {
     ...adapters,
@@ -207,6 +207,7 @@ async function openAdapters(
   served: Served,
   clock: SteadyClock,
   health: Health,
+  notifier: Notifier,
   signal: AbortSignal,
   opened: AsyncDisposableStack,
 ): Promise<Adapters> {
@@ -243,6 +244,7 @@ async function openAdapters(
   const evidence = openEvidence({ netlink, routes, bridge, namespaces });
   const inspection = openInspection(netlink, bridge, namespaces);
   const spool = openSpool(config.spoolPath);
-  const kernel = opened.use(openPortKernel(bridge));
+  const systemd = { passed: passedDescriptors(), store: notifier.store };
+  const kernel = opened.use(openPortKernel(bridge, systemd));
   return { kernel, store, netlink, routes, mirror, goLeases, spool, evidence, inspection };
 }

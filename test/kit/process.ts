@@ -18,6 +18,8 @@ export type RunOptions = {
   /** Milliseconds; COMMAND_LIMIT_MS when absent. The process is killed at the limit. */
   limit?: number;
   cwd?: string;
+  /** Descriptors that the process gets as 3, 4 and so on. */
+  descriptors?: readonly number[];
 };
 
 export type Running = AsyncDisposable & {
@@ -40,7 +42,7 @@ export function start(argv: readonly string[], options: RunOptions = {}): Runnin
     throw new Error("no command was given");
   }
   const child = spawnChild(command, parameters, {
-    stdio: "pipe",
+    stdio: ["pipe", "pipe", "pipe", ...(options.descriptors ?? [])],
     ...(options.cwd === undefined ? {} : { cwd: options.cwd }),
     ...(options.env === undefined ? {} : { env: { ...process.env, ...options.env } }),
   });

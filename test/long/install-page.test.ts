@@ -44,11 +44,20 @@ describe.each([
     const root = enterRoot(folder.path, net.node);
     for (const file of packages) await copyFile(file, join(root.path, DOWNLOADS, basename(file)));
 
-    await followWay(way, (command) => shell(command.startsWith("apt ") ? online : root, command));
+    await followWay(way, async (command) => {
+      if (command === "apt update") return shell(online, command);
+      // Packages' scripts, ours among them, run only with the node's network.
+      if (command.startsWith("apt ")) {
+        const downloaded = await shell(online, `${command} --download-only`);
+        if (downloaded.code !== 0) return downloaded;
+      }
+      return shell(root, command);
+    });
     for (const path of CONFINING) await cp(path, join(root.path, path), { recursive: true });
     await using systemctl = await systemctlOf({
       path: (path) => join(root.path, path),
-      confine: (...service) => root.spawn(confined(...service)),
+      confine: (confinement, argv, env, descriptors = []) =>
+        root.spawn(confined(confinement, argv, env), { descriptors }),
     });
     await followNext((command) => shell(root, command), systemctl);
     expect(await root.run(["ls", "/etc/cni/net.d"])).toMatch(/29-cocoon-net.*30-cocoon-dhcp/s);

@@ -12,6 +12,7 @@ import { machineNetwork } from "#test/kit/machine-network.ts";
 import { run } from "#test/kit/process.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 import { copyNetworkFiles, enterRoot } from "#test/packaging/bare-root.ts";
+import { PLUG_WAITING_VM, askOnce } from "#test/packaging/between-brokers.ts";
 import { commandsOf } from "#test/packaging/install-page.ts";
 import {
   GUEST_WIRE,
@@ -147,9 +148,12 @@ test.each(["From the .deb", "From a clone"] as const)("%s", async (way) => {
   await sh("echo 'log-level: loud' >/etc/cocoon-net/config.yaml");
   await expect(sh(await section("Change settings"))).rejects.toThrow("exit code 1");
   await sh("rm /etc/cocoon-net/config.yaml; systemctl is-active cocoon-net");
+  await sh(PLUG_WAITING_VM);
+  // The VM's only DISCOVER comes while no broker runs. systemd has kept the socket that collects it.
   await expectAddsDuring(
-    "systemctl kill --kill-whom=main --signal=KILL cocoon-net; sleep 2; systemctl start cocoon-net",
+    `systemctl kill --kill-whom=main --signal=KILL cocoon-net; ${askOnce(300)}; systemctl start cocoon-net`,
   );
+  await sh("ip netns del waiting; test $(systemctl show -P NFileDescriptorStore cocoon-net) = 1");
 
   await sh("cocoon-net install --serve");
   await install(NEXT);

@@ -28,7 +28,7 @@ export type BareRoot = {
   readonly path: string;
   run(argv: readonly string[], options?: RunOptions): Promise<string>;
   attempt(argv: readonly string[], options?: RunOptions): Promise<Output>;
-  spawn(argv: readonly string[]): Running;
+  spawn(argv: readonly string[], options?: RunOptions): Running;
 };
 
 /** A Debian release by its codename, and the packages that the minimal system has besides. */
@@ -70,7 +70,7 @@ export function enterRoot(folder: string, place: Place): BareRoot {
     path: folder,
     run: (argv, options) => place.exec(enter(argv), options),
     attempt: (argv, options) => place.attempt(enter(argv), options),
-    spawn: (argv) => place.spawn(enter(argv)),
+    spawn: (argv, options) => place.spawn(enter(argv), options),
   };
 }
 

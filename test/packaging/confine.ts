@@ -38,7 +38,9 @@ function become(confinement: Confinement, argv: readonly string[]): never {
     fail("cannot set no_new_privs");
   }
   const fcntl = libc.func("int fcntl(int, int, int)") as (...args: number[]) => number;
-  for (const stream of [0, 1, 2]) {
+  const passed = Number(process.env["LISTEN_FDS"] ?? 0);
+  if (passed > 0) process.env["LISTEN_PID"] = String(process.pid);
+  for (let stream = 0; stream < 3 + passed; stream++) {
     // Node has marked what it inherited to be closed by execve.
     if (fcntl(stream, F_SETFD, 0) !== 0) fail(`cannot keep descriptor ${stream}`);
   }

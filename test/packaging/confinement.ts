@@ -78,6 +78,7 @@ export const ENFORCED: readonly string[] = [
 export const NOT_ENFORCED: Readonly<Record<string, string>> = {
   Type: "the test listens on NOTIFY_SOCKET itself",
   NotifyAccess: "systemd's own check of who notifies",
+  FileDescriptorStoreMax: "takes nothing away; systemctl.ts keeps the descriptors",
   ExecStartPre: "makes a folder that the test makes itself",
   ExecStart: "taken as it stands, and run",
   ExecReload: "systemd's; test/e2e/doors.test.ts sends the signal",

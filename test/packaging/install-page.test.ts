@@ -5,8 +5,10 @@ import { expect, onTestFinished, test } from "vitest";
 import { translates } from "#broker/offline/source-nat.ts";
 import { ip } from "#core/address/address.ts";
 import { namespaces } from "#test/kit/namespaces.ts";
+import type { Running } from "#test/kit/process.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 import { staticBusybox } from "#test/setup/static-busybox.ts";
+import { PLUG_WAITING_VM, askOnce } from "./between-brokers.ts";
 import { commandsBySection } from "./guide-page.ts";
 import { follow, followNext } from "./install-page.ts";
 import { serviceHost } from "./service-host.ts";
@@ -80,6 +82,29 @@ test("doctor reports a disabled unit and missing NAT, its remedies help, and onl
   await run("echo 'log-level: loud' >/etc/cocoon-net/config.yaml");
   await expect(run("systemctl reload cocoon-net")).rejects.toThrow("log-level");
   expect(systemctl.log()).not.toContain("restart the broker");
+});
+
+test("a VM that asks once between two brokers gets its lease, after a crash and after a restart", async () => {
+  const { host, systemctl, run } = await installedHost();
+  await run(
+    "cocoon-net adopt --platform local --subnet 10.77.100.0/24",
+    "systemctl start cocoon-net",
+    PLUG_WAITING_VM,
+  );
+  const unanswered = () => run("nstat -asz UdpIgnoredMulti");
+  for (const signal of ["SIGKILL", "SIGTERM"] as const) {
+    let vm: Running | undefined;
+    await systemctl.restartAround(signal, async () => {
+      const before = await unanswered();
+      vm = host.spawn(askOnce(60).split(" "));
+      await expect.poll(unanswered).not.toBe(before);
+    });
+    expect((await vm?.exited)?.stderr).toContain("lease of 10.77.100.2 obtained");
+  }
+  // systemd holds no port that another DHCP server, or an earlier release, would need.
+  await systemctl.restartAround("SIGKILL", async () =>
+    expect(await run("ss -Hlun 'sport = :67'")).toBe(""),
+  );
 });
 
 test.each([

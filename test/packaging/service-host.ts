@@ -44,7 +44,12 @@ export type ServiceHost = AsyncDisposable & {
   attempt(argv: readonly string[], input?: string, env?: Record<string, string>): Promise<Output>;
   spawn(argv: readonly string[]): Running;
   /** Starts a command under a confinement, with the environment that systemd would give it. */
-  confine(confinement: Confinement, argv: readonly string[], env?: Record<string, string>): Running;
+  confine(
+    confinement: Confinement,
+    argv: readonly string[],
+    env?: Record<string, string>,
+    descriptors?: readonly number[],
+  ): Running;
   /** A path on it, as the test's own process reaches it. */
   path(path: string): string;
   ask(method: string, path: string, body?: unknown): Promise<Answer>;
@@ -83,8 +88,8 @@ export async function emptyHost(namespace: NetworkNamespace, folder: string): Pr
     exec: (argv) => run([...enter, ...argv]),
     attempt: (argv, input = "", env = {}) => attempt([...enter, ...argv], { input, env }),
     spawn: (argv) => start([...enter, ...argv]),
-    confine: (confinement, argv, env = {}) =>
-      start([...enter, ...confined(confinement, argv, env)]),
+    confine: (confinement, argv, env = {}, descriptors = []) =>
+      start([...enter, ...confined(confinement, argv, env)], { descriptors }),
     path: outside,
     ask: (method, path, body) =>
       askSocket(outside("/run/cocoon-net/broker.sock"), method, path, body),

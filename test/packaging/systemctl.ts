@@ -1,6 +1,6 @@
 // What systemctl does with our unit, where no systemd runs: ExecStart= under the unit's confinement, started once it is ready.
 
-import { existsSync } from "node:fs";
+import { closeSync, existsSync } from "node:fs";
 import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { Running } from "#test/kit/process.ts";
@@ -16,12 +16,19 @@ const ENABLED = "/etc/systemd/system/multi-user.target.wants/cocoon-net.service"
 export interface UnitMachine {
   /** A path of the machine, as the test's own process reaches it. */
   path(path: string): string;
-  confine(confinement: Confinement, argv: readonly string[], env: Record<string, string>): Running;
+  confine(
+    confinement: Confinement,
+    argv: readonly string[],
+    env: Record<string, string>,
+    descriptors?: readonly number[],
+  ): Running;
 }
 
 export type Systemctl = AsyncDisposable & {
   /** Throws for a command that it does not know, and where the service does not do what is asked. */
   run(command: string): Promise<void>;
+  /** Ends the service with a signal, runs `meanwhile`, and starts it again as Restart= does. */
+  restartAround(signal: NodeJS.Signals, meanwhile: () => Promise<void>): Promise<void>;
   /** What the service has logged since its last start. */
   log(): string;
 };
@@ -32,7 +39,16 @@ export async function systemctlOf(
   notify = machine.path(NOTIFY_SOCKET),
 ): Promise<Systemctl> {
   await mkdir(dirname(notify), { recursive: true });
-  const heard = listenForNotifications(notify);
+  // The file descriptor store of sd_notify(3). It lasts over a restart, and a stop empties it.
+  const stored: { name: string; fd: number }[] = [];
+  let storeMax = 0;
+  const heard = listenForNotifications(notify, (message, fd) => {
+    if (fd === undefined || !/^FDSTORE=1$/m.test(message) || stored.length >= storeMax)
+      return false;
+    stored.push({ name: /^FDNAME=([ -9;-~]{1,255})$/m.exec(message)?.[1] ?? "stored", fd });
+    return true;
+  });
+  const emptyStore = () => stored.splice(0).forEach(({ fd }) => closeSync(fd));
   let service: Running | undefined;
 
   async function start(): Promise<void> {
@@ -47,7 +63,18 @@ export async function systemctlOf(
     // systemd makes the folders that a unit calls its own.
     for (const folder of confinement.writable)
       await mkdir(machine.path(folder.replace(/^-/, "")), { recursive: true });
-    const started = machine.confine(confinement, command, { NOTIFY_SOCKET });
+    storeMax = Number(settings.get("FileDescriptorStoreMax")?.at(-1) ?? 0);
+    const passed = {
+      LISTEN_FDS: String(stored.length),
+      LISTEN_FDNAMES: stored.map(({ name }) => name).join(":"),
+    };
+    const env = { NOTIFY_SOCKET, ...(stored.length > 0 && passed) };
+    const started = machine.confine(
+      confinement,
+      command,
+      env,
+      stored.map(({ fd }) => fd),
+    );
     service = started;
     await waitFor(
       () => {
@@ -76,6 +103,12 @@ export async function systemctlOf(
 
   return {
     log: () => `${service?.stdout()}${service?.stderr()}`,
+    async restartAround(signal, meanwhile) {
+      service?.kill(signal);
+      await service?.exited;
+      await meanwhile();
+      await start();
+    },
     async run(command) {
       switch (command) {
         // The unit is read at each start.
@@ -85,7 +118,7 @@ export async function systemctlOf(
           return reload();
         case "systemctl disable --now cocoon-net":
           await rm(machine.path(ENABLED), { force: true });
-          return stop();
+          return stop().finally(emptyStore);
         case "systemctl enable --now cocoon-net":
           await mkdir(dirname(machine.path(ENABLED)), { recursive: true });
           await writeFile(machine.path(ENABLED), "");
@@ -93,7 +126,7 @@ export async function systemctlOf(
         case "systemctl start cocoon-net":
           return start();
         case "systemctl stop cocoon-net":
-          return stop();
+          return stop().finally(emptyStore);
         case "systemctl restart cocoon-net":
           await stop();
           return start();
@@ -104,6 +137,7 @@ export async function systemctlOf(
     async [Symbol.asyncDispose]() {
       await service?.[Symbol.asyncDispose]();
       heard[Symbol.dispose]();
+      emptyStore();
     },
   };
 }

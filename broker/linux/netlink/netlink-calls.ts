@@ -19,6 +19,8 @@ import { NetlinkError, errno } from "./netlink-error.ts";
 /** Of linux/netlink.h. */
 export const protocol = { route: 0, netfilter: 12 } as const;
 
+const F_SETFL = 4;
+
 /** Shared by all sockets. A part of a dump has at most 32 KiB; a link with many virtual functions may have more. */
 const buffer = Buffer.alloc(64 * 1024);
 const openSocket = (kind: number): number =>
@@ -65,6 +67,14 @@ export class NetlinkCalls implements Disposable {
     const mask = groups.reduce((sum, group) => sum | (1 << (group - 1)), 0);
     const address = Buffer.concat([int32(AF_NETLINK), int32(0), int32(mask)]);
     need(socketCalls.bind(this.fd, address, address.length), "subscribe to kernel notifications");
+  }
+
+  /** Closes its own socket, and continues with one that an earlier process opened. */
+  adopt(fd: number): void {
+    this[Symbol.dispose]();
+    this.fd = fd;
+    // Node has set close-on-exec. systemd may have cleared this flag too.
+    socketCalls.fcntl(fd, F_SETFL, NONBLOCK);
   }
 
   /** The next datagram. It is valid until the next read of any socket. `lost`: more arrived than the kernel keeps. */

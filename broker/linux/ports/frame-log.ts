@@ -26,6 +26,28 @@ export function bindFrameLog(socket: NetlinkCalls): FrameLog | undefined {
   return undefined;
 }
 
+/** systemd's file descriptor store. */
+export interface DescriptorStore {
+  readonly passed: ReadonlyMap<string, number>;
+  readonly store: (name: string, fd: number) => void;
+}
+
+/** A log whose socket collects frames while the service restarts. The socket's name in the store contains its group. */
+export function lastingFrameLog(
+  socket: NetlinkCalls,
+  systemd: DescriptorStore | undefined,
+): FrameLog | undefined {
+  for (const [name, fd] of systemd?.passed ?? []) {
+    const group = /^request-log-(\d+)$/.exec(name)?.[1];
+    if (group === undefined) continue;
+    socket.adopt(fd);
+    return { group: Number(group), read: () => next(socket) };
+  }
+  const log = bindFrameLog(socket);
+  if (log !== undefined) systemd?.store(`request-log-${log.group}`, socket.fd);
+  return log;
+}
+
 function next(socket: NetlinkCalls): LoggedFrame | undefined {
   for (let datagram = socket.read(); datagram !== "none"; datagram = socket.read()) {
     const frame = datagram === "lost" ? undefined : readFrame(datagram);

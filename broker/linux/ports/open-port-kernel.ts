@@ -10,7 +10,7 @@ import { signalInput } from "#broker/linux/input-signal.ts";
 import { interfaceIndex, socketCalls } from "#broker/linux/libc.ts";
 import { openFrameSocket } from "#broker/linux/packets/dhcp-libc.ts";
 import { checkDhcpPort } from "#broker/linux/packets/dhcp-socket.ts";
-import { bindFrameLog } from "./frame-log.ts";
+import { type DescriptorStore, bindFrameLog, lastingFrameLog } from "./frame-log.ts";
 import { NetlinkCalls, isSpoken, protocol } from "#broker/linux/netlink/netlink-calls.ts";
 import { nftSets } from "./nft-sets.ts";
 import { scanBridge, sendArpReply } from "./port-arp.ts";
@@ -29,7 +29,7 @@ export interface OpenedPortKernel extends PortKernel, Disposable {
   readonly setsPort: number | undefined;
 }
 
-export function openPortKernel(bridge: string): OpenedPortKernel {
+export function openPortKernel(bridge: string, systemd?: DescriptorStore): OpenedPortKernel {
   using opened = new DisposableStack();
   const linkChanges = opened.use(
     new NetlinkCalls(protocol.route, [RTNLGRP_LINK], NOTIFICATION_BYTES),
@@ -37,7 +37,7 @@ export function openPortKernel(bridge: string): OpenedPortKernel {
   const links = portLinks(opened.use(new NetlinkCalls(protocol.route)), linkChanges);
   const forwarding = opened.use(openForwardingDatabase(() => interfaceIndex(bridge)));
   const { inputs, ...netfilter } = isSpoken(protocol.netfilter)
-    ? openNetfilter(opened)
+    ? openNetfilter(opened, systemd)
     : NO_NETFILTER;
   let waiting: (() => void) | undefined;
   const signals = [linkChanges, ...inputs].map(({ fd }) =>
@@ -84,13 +84,13 @@ const NO_SETS: NftSets = {
 };
 const NO_NETFILTER: Netfilter = { sets: NO_SETS, setsPort: undefined, logs: undefined, inputs: [] };
 
-function openNetfilter(opened: DisposableStack): Netfilter {
+function openNetfilter(opened: DisposableStack, systemd: DescriptorStore | undefined): Netfilter {
   const open = (groups: readonly number[] = [], bytes?: number, ignored?: number): NetlinkCalls =>
     opened.use(new NetlinkCalls(protocol.netfilter, groups, bytes, ignored));
   const calls = open();
   const setsPort = calls.port();
   const notifications = open([NFNLGRP_NFTABLES], NOTIFICATION_BYTES, setsPort);
-  const requests = bindFrameLog(open([], REQUEST_LOG_BYTES));
+  const requests = lastingFrameLog(open([], REQUEST_LOG_BYTES), systemd);
   const reportSocket = open([], REPORT_LOG_BYTES);
   const reports = bindFrameLog(reportSocket);
   const logs = requests === undefined || reports === undefined ? undefined : { requests, reports };
