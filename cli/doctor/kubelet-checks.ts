@@ -4,15 +4,15 @@ import { lstatSync, readFileSync, readdirSync, readlinkSync } from "node:fs";
 import { join } from "node:path";
 import { containerChain } from "#conflist/conflist.ts";
 import { readRuntimeFolders } from "#conflist/runtime-config.ts";
-import { guestAddresses, parsePrefix } from "#core/address/prefix.ts";
+import { parsePrefix } from "#core/address/prefix.ts";
 import { type Finding, asFinding, findingOf } from "#core/problems/finding.ts";
 import { problemOf } from "#core/problems/table.ts";
 import type { Config } from "#config/load.ts";
 import { hostRoot, isInImage } from "#state/image.ts";
 import type { PoolFile } from "#state/pool-file.ts";
-
-type Pool = Pick<PoolFile, "platform" | "subnet" | "blocks"> &
-  Partial<Pick<PoolFile, "ips" | "ipv6Prefix">>;
+import { poolFrom } from "#core/holdings/holdings.ts";
+import { poolSize } from "#core/space/pool.ts";
+import { holdingsOf } from "#state/pool-holdings.ts";
 
 interface KubeletFacts {
   readonly maxPods: number;
@@ -23,7 +23,7 @@ const DEFAULT_MAX_PODS = 110;
 
 export async function checkKubelet(
   config: Pick<Config, "cniBinDir" | "ipv6Prefix" | "kubernetes" | "store" | "vmsOnly">,
-  pool: Pool | undefined,
+  pool: PoolFile | undefined,
   { root = hostRoot(), processes = "/proc" } = {},
 ): Promise<readonly Finding[]> {
   if (config.vmsOnly) return [];
@@ -37,9 +37,9 @@ export async function checkKubelet(
   // A broker that follows the Nodes reports these itself.
   const isReported = config.kubernetes && config.store === undefined && pool?.platform === "local";
   if (kubelet === undefined || pool === undefined || isReported) return findings;
-  const [{ maxPods }, poolSize] = [kubelet, sizeOf(pool)];
-  if (maxPods > poolSize)
-    findings.push(asFinding("kubelet", problemOf("kubelet/max-pods", { maxPods, poolSize })));
+  const [{ maxPods }, size] = [kubelet, sizeOf(pool)];
+  if (maxPods > size)
+    findings.push(asFinding("kubelet", problemOf("kubelet/max-pods", { maxPods, poolSize: size })));
   if (kubelet.isDualStack && parsePrefix(pool.ipv6Prefix ?? config.ipv6Prefix ?? "") === undefined)
     findings.push(asFinding("kubelet", problemOf("kubelet/dual-stack")));
   return findings;
@@ -84,11 +84,11 @@ async function findKubelet(processes: string): Promise<KubeletFacts | undefined>
   };
 }
 
-const sizeOf = (pool: Pool): number =>
-  [pool, ...pool.blocks].reduce((sum, { subnet, ips }) => {
-    const prefix = parsePrefix(subnet);
-    return sum + (ips?.length ?? (prefix === undefined ? 0 : guestAddresses(prefix)));
-  }, 0);
+/** Counts the addresses that are away too. Another check reports a pool.json that cannot be read. */
+function sizeOf(pool: PoolFile): number {
+  const served = orUndefined(() => poolFrom({ ...holdingsOf(pool), away: [] }));
+  return served === undefined ? Infinity : Number(poolSize(served.sets.flat()));
+}
 
 /** Processes end and files vanish while doctor looks. */
 function orUndefined<Value>(read: () => Value): Value | undefined {

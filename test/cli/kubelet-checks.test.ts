@@ -7,6 +7,7 @@ import { checkKubelet } from "#cli/doctor/kubelet-checks.ts";
 import { loadConfig } from "#config/load.ts";
 import { withKubectlHints } from "#core/daemon-set-hints.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
+import { parsePoolFile } from "#state/pool-file.ts";
 
 async function check(files: Record<string, string>, kubelet?: string) {
   await using folder = await temporaryFolder();
@@ -20,7 +21,10 @@ async function check(files: Record<string, string>, kubelet?: string) {
     await symlink("net:[1]", join(folder.path, "proc", pid, "ns/net"));
   }
   const config = await loadConfig({ environment: {}, readFile: () => undefined });
-  const pool = { platform: "local", subnet: "10.9.0.0/26", blocks: [] } as const;
+  const pool = parsePoolFile(
+    '{"platform":"local","subnet":"10.9.0.0/26","gateway":"10.9.0.1"}',
+    "pool.json",
+  );
   const places = { root: folder.path, processes: join(folder.path, "proc") };
   return (await checkKubelet(config, pool, places)).map(
     ({ state, detail }) => `${state}: ${detail}`,
