@@ -1,17 +1,11 @@
 // What shows another DHCP server: our question to it, and its answer to anybody.
 
-import { type Ip, type Mac, macToBytes } from "#core/address/address.ts";
+import type { Ip, Mac } from "#core/address/address.ts";
 import { messageTypes } from "./message.ts";
-import { fieldOf, options, readOption } from "./options.ts";
-import {
-  BOOT_REPLY,
-  BOOT_REQUEST,
-  BROADCAST_FLAG,
-  ETHERNET,
-  decodePacket,
-  encodePacket,
-} from "./packet.ts";
+import { options, readOption } from "./options.ts";
+import { BOOT_REPLY, decodePacket } from "./packet.ts";
 import type { HeardReply } from "./socket-port.ts";
+import { clientRequest } from "./client-request.ts";
 
 export interface OtherServer {
   readonly mac: Mac;
@@ -19,7 +13,6 @@ export interface OtherServer {
   readonly server: Ip;
 }
 
-const CHADDR_BYTES = 16;
 const answers = new Set<number>([messageTypes.offer, messageTypes.ack, messageTypes.nak]);
 
 /** The server behind a datagram that came to the bridge; undefined when it is no DHCP reply (RFC 2131 2). */
@@ -32,27 +25,4 @@ export function otherServer({ mac, source, message }: HeardReply): OtherServer |
 }
 
 /** A DISCOVER of this MAC that asks for a broadcast answer; a server that gives one holds an address for some seconds. */
-export function probe(mac: Mac, xid: number): Uint8Array {
-  const chaddr = new Uint8Array(CHADDR_BYTES);
-  chaddr.set(macToBytes(mac));
-  const nothing = new Uint8Array(0);
-  return encodePacket(
-    {
-      op: BOOT_REQUEST,
-      htype: ETHERNET,
-      hlen: 6,
-      hops: 0,
-      xid,
-      secs: 0,
-      flags: BROADCAST_FLAG,
-      ciaddr: 0,
-      yiaddr: 0,
-      siaddr: 0,
-      giaddr: 0,
-      chaddr,
-      sname: nothing,
-      file: nothing,
-    },
-    [fieldOf(options.messageType, messageTypes.discover)],
-  );
-}
+export const probe = (mac: Mac, xid: number): Uint8Array => clientRequest("discover", { mac, xid });

@@ -36,6 +36,8 @@ const call = (prototype: string): Call => libc.func(prototype);
 export const socketCalls = {
   socket: call("int socket(int family, int type, int protocol)"),
   bind: call("int bind(int fd, const void *address, uint32_t size)"),
+  listen: call("int listen(int fd, int backlog)"),
+  getsockname: call("int getsockname(int fd, void *address, void *size)"),
   connect: call("int connect(int fd, const void *address, uint32_t size)"),
   setsockopt: call("int setsockopt(int fd, int level, int name, const void *value, uint32_t size)"),
   getsockopt: call("int getsockopt(int fd, int level, int name, void *value, void *size)"),

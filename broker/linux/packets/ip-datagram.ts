@@ -21,15 +21,7 @@ export interface Flow {
 export function writeDatagram(target: Uint8Array, flow: Flow, payload: Uint8Array): number {
   const udpLength = UDP_HEADER + payload.length;
   const length = IP_HEADER + udpLength;
-  write16(target, 0, 0x4500);
-  write16(target, 2, length);
-  write16(target, 4, 0);
-  write16(target, 6, DO_NOT_FRAGMENT);
-  write16(target, 8, (TTL << 8) | UDP);
-  write16(target, 10, 0);
-  write32(target, 12, flow.source);
-  write32(target, 16, flow.destination);
-  write16(target, 10, complement(sum(target, 0, IP_HEADER, 0)));
+  writeIpHeader(target, flow, UDP, length);
   write16(target, 20, flow.sourcePort);
   write16(target, 22, flow.destinationPort);
   write16(target, 24, udpLength);
@@ -40,6 +32,24 @@ export function writeDatagram(target: Uint8Array, flow: Flow, payload: Uint8Arra
   // Zero would say that there is none.
   write16(target, 26, checksum === 0 ? 0xffff : checksum);
   return length;
+}
+
+export function writeIpHeader(
+  target: Uint8Array,
+  flow: Pick<Flow, "source" | "destination">,
+  protocol: number,
+  length: number,
+  id = 0,
+): void {
+  write16(target, 0, 0x4500);
+  write16(target, 2, length);
+  write16(target, 4, id);
+  write16(target, 6, DO_NOT_FRAGMENT);
+  write16(target, 8, (TTL << 8) | protocol);
+  write16(target, 10, 0);
+  write32(target, 12, flow.source);
+  write32(target, 16, flow.destination);
+  write16(target, 10, complement(sum(target, 0, IP_HEADER, 0)));
 }
 
 function write16(bytes: Uint8Array, at: number, value: number): void {

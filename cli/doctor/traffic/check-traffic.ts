@@ -3,7 +3,6 @@
 import { lookup } from "node:dns/promises";
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import type { ApiClient } from "#api/client.ts";
 import { dhcpRequest } from "#broker/firewall/paths.ts";
 import { spanningTree } from "#broker/linux/host-settings.ts";
@@ -21,6 +20,7 @@ import { BrokerError, asError, hasCode, toBrokerError } from "#core/errors.ts";
 import { SECOND } from "#core/time.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { readBounded } from "#state/read-bounded.ts";
+import { within } from "#io/wait.ts";
 import { NoDhcpAnswer } from "./dhcp-client.ts";
 import type { Endpoint, Remote } from "./exchange.ts";
 import { overIpv6 } from "./ipv6-paths.ts";
@@ -232,10 +232,8 @@ export async function resolveTarget(text: string): Promise<Remote> {
       throw refuse("this is no routed IPv6 address");
     return { ip, port: Number(port) };
   }
-  const found = await Promise.race([
-    lookup(host, 4).catch(() => undefined),
-    sleep(2 * SECOND, undefined, { ref: false }),
-  ]);
+  const looking = lookup(host, 4).catch(() => undefined);
+  const found = await within(2 * SECOND, looking, () => undefined);
   if (found === undefined) throw refuse(`the node finds no IPv4 address for ${host}`);
   if (/^(?:0|127)\./.test(found.address))
     throw refuse("a probe would reach only itself at this address");

@@ -4,16 +4,10 @@ import { randomInt } from "node:crypto";
 import { messageTypes } from "#broker/dhcp/message.ts";
 import type { OptionField } from "#broker/dhcp/option-fields.ts";
 import { fieldOf, options, readOption } from "#broker/dhcp/options.ts";
-import {
-  BOOT_REQUEST,
-  BROADCAST_FLAG,
-  ETHERNET,
-  type Packet,
-  decodePacket,
-  encodePacket,
-} from "#broker/dhcp/packet.ts";
-import { type Ip, type Mac, ip, ipv4FromUint, macToBytes } from "#core/address/address.ts";
+import { type Packet, decodePacket } from "#broker/dhcp/packet.ts";
+import { type Ip, type Mac, ip, ipv4FromUint } from "#core/address/address.ts";
 import type { Millis } from "#core/time.ts";
+import { clientRequest } from "#broker/dhcp/client-request.ts";
 import type { Namespace } from "./namespace.ts";
 import { Socket, poll } from "./socket.ts";
 
@@ -81,12 +75,10 @@ export class DhcpClient implements Disposable {
   }
 
   #send(type: keyof typeof messageTypes, fields: readonly OptionField[], ciaddr = 0): void {
-    const none = new Uint8Array(0);
-    const fixed = { op: BOOT_REQUEST, htype: ETHERNET, hlen: 6, flags: BROADCAST_FLAG };
-    const unused = { hops: 0, secs: 0, yiaddr: 0, siaddr: 0, giaddr: 0, sname: none, file: none };
-    const header = { ...fixed, ...unused, xid: this.#xid, ciaddr, chaddr: macToBytes(this.#mac) };
-    const typeField = fieldOf(options.messageType, messageTypes[type]);
-    this.#socket.send(encodePacket(header, [typeField, ...fields]), SERVERS);
+    this.#socket.send(
+      clientRequest(type, { mac: this.#mac, xid: this.#xid, ciaddr }, fields),
+      SERVERS,
+    );
   }
 }
 

@@ -6,10 +6,12 @@ import { runCommand } from "#broker/linux/command.ts";
 import { interfaceIndex, socketCalls } from "#broker/linux/libc.ts";
 import { sendArp } from "#broker/linux/packets/arp-scan.ts";
 import { closeSocket, linkAddress, openFrameSocket } from "#broker/linux/packets/dhcp-libc.ts";
-import { type Mac, ipFamily, ipv4ToUint, macFromBytes, macToBytes } from "#core/address/address.ts";
+import { type Mac, ipFamily, ipv4ToUint, macToBytes } from "#core/address/address.ts";
+import { complement, sum } from "#broker/dhcp/checksum.ts";
+import { writeIpHeader } from "#broker/linux/packets/ip-datagram.ts";
 import { ETHER_TYPES } from "./capture.ts";
 import { type Flow, INJECTOR } from "./journey.ts";
-import { createNamespace, nodeNamespace, runIp } from "./namespace.ts";
+import { addVeth, createNamespace, randomMac } from "./namespace.ts";
 import { ECHO, PROTOCOLS, TCP_FLAGS } from "./packet.ts";
 
 /** Marks our TCP segments for the rule that holds them back. */
@@ -29,28 +31,11 @@ export async function openInjector(link: string, mac: Mac): Promise<Injector> {
   await using undo = new AsyncDisposableStack();
   const namespace = undo.use(createNamespace());
   const name = INJECTOR + randomBytes(4).toString("hex");
-  const own = macFromBytes(Buffer.concat([Buffer.of(0x02), randomBytes(5)]));
-  const peer = ["peer", "eth0", "mtu", LARGEST_MTU, "netns", namespace.path];
-  await runIp(
-    nodeNamespace,
-    "link",
-    "add",
-    name,
-    "address",
-    own,
-    "mtu",
-    LARGEST_MTU,
-    "up",
-    "type",
-    "veth",
-    ...peer,
-  );
-  undo.defer(async () => void (await runIp(nodeNamespace, "link", "del", name).catch(() => "")));
+  const own = randomMac();
+  const mtu = ["mtu", LARGEST_MTU];
+  await addVeth(namespace, { name, own: ["address", own, ...mtu], peer: mtu }, undo);
   const redirect = ["action", "mirred", "ingress", "redirect", "dev", link];
-  await Promise.all([
-    runCommand("tc", ["qdisc", "add", "dev", name, "ingress"]),
-    runIp(namespace, "link", "set", "eth0", "up"),
-  ]);
+  await runCommand("tc", ["qdisc", "add", "dev", name, "ingress"]);
   await runCommand("tc", [
     "filter",
     "add",
@@ -95,44 +80,19 @@ function datagram(
   flag: keyof typeof TCP_FLAGS,
 ): Buffer {
   const bytes = Buffer.alloc(size);
-  const [header, body] = [bytes.subarray(0, 20), bytes.subarray(20)];
-  // Version 4, "don't fragment" and a TTL of 64.
-  header.set([
-    0x45,
-    0,
-    size >> 8,
-    size,
-    port >> 8,
-    port,
-    0x40,
-    0,
-    64,
-    PROTOCOLS[protocol === "tcp" ? "tcp" : "icmp"],
-  ]);
-  header.writeUInt32BE(ipv4ToUint(from.ip), 12);
-  header.writeUInt32BE(ipv4ToUint(to.ip), 16);
-  header.writeUInt16BE(checksum(header), 10);
+  const body = bytes.subarray(20);
+  const ends = { source: ipv4ToUint(from.ip), destination: ipv4ToUint(to.ip) };
+  writeIpHeader(bytes, ends, PROTOCOLS[protocol === "tcp" ? "tcp" : "icmp"], size, port);
   if (protocol === "tcp") {
     body.set([port >> 8, port, serverPort >> 8, serverPort]);
     // The SYN has taken one number.
     body.writeUInt32BE(SEQUENCE + (flag === "syn" ? 0 : 1), 4);
     body.set([0x50, TCP_FLAGS[flag], 0xff, 0xff], 12);
-    const pseudoHeader = Buffer.concat([
-      header.subarray(12),
-      Buffer.of(0, PROTOCOLS.tcp, 0, body.length),
-    ]);
-    body.writeUInt16BE(checksum(Buffer.concat([pseudoHeader, body])), 16);
+    // The pseudo header: both addresses stand right before the body.
+    body.writeUInt16BE(complement(sum(bytes, 12, size, PROTOCOLS.tcp + body.length)), 16);
   } else {
     body.set([ECHO[4].request, 0, 0, 0, port >> 8, port]);
-    body.writeUInt16BE(checksum(body), 2);
+    body.writeUInt16BE(complement(sum(bytes, 20, size, 0)), 2);
   }
   return bytes;
-}
-
-/** RFC 1071. An odd last byte must be zero. */
-function checksum(bytes: Buffer): number {
-  let sum = 0;
-  for (let at = 0; at + 1 < bytes.length; at += 2) sum += bytes.readUInt16BE(at);
-  while (sum > 0xffff) sum = (sum & 0xffff) + (sum >>> 16);
-  return ~sum & 0xffff;
 }

@@ -1,9 +1,11 @@
 // Network namespaces without a name. Only this process holds them, so the kernel removes them and their links when it ends.
 
+import { randomBytes } from "node:crypto";
 import { closeSync, constants, openSync } from "node:fs";
 import koffi from "koffi";
 import { runCommand } from "#broker/linux/command.ts";
 import { BrokerError } from "#core/errors.ts";
+import { type Mac, macFromBytes } from "#core/address/address.ts";
 
 const libc = koffi.load("libc.so.6");
 const unshare = libc.func("int unshare(int)") as (flags: number) => number;
@@ -46,6 +48,20 @@ function namespaceOf(file: number): NewNamespace {
 /** Runs iproute2's `ip`. */
 export const runIp = (namespace: Namespace, ...words: readonly string[]): Promise<string> =>
   namespace.inside(() => runCommand("ip", words));
+
+/** Joins the node to `eth0` of the namespace by a veth pair, until `undo` is disposed. `own` and `peer` are words of `ip link add`. */
+export async function addVeth(
+  namespace: NewNamespace,
+  { name, own, peer }: { readonly name: string } & Record<"own" | "peer", readonly string[]>,
+  undo: AsyncDisposableStack,
+): Promise<void> {
+  const far = ["peer", "eth0", ...peer, "netns", namespace.path];
+  await runIp(nodeNamespace, "link", "add", name, ...own, "up", "type", "veth", ...far);
+  undo.defer(async () => void (await runIp(nodeNamespace, "link", "del", name).catch(() => "")));
+  await runIp(namespace, "link", "set", "eth0", "up");
+}
+
+export const randomMac = (): Mac => macFromBytes(Buffer.of(0x02, ...randomBytes(5)));
 
 function visit<Result>(enter: () => number, work: () => Result): Result {
   const home = openSync(OWN, "r");

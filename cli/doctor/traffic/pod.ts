@@ -9,6 +9,7 @@ import { ipFamily, parseIp } from "#core/address/address.ts";
 import { asError } from "#core/errors.ts";
 import { PROBE_CONTAINER } from "#core/ledger/probe.ts";
 import { SECOND } from "#core/time.ts";
+import { parseJson } from "#core/parse-json.ts";
 import type { Endpoint } from "./exchange.ts";
 import { createNamespace } from "./namespace.ts";
 
@@ -71,10 +72,5 @@ function runPlugin(binary: string, env: NodeJS.ProcessEnv, conf: object): Promis
   });
 }
 
-function messageIn(output: string): string | undefined {
-  try {
-    return z.parse(errorSchema, JSON.parse(output)).msg;
-  } catch {
-    return undefined;
-  }
-}
+const messageIn = (output: string): string | undefined =>
+  z.safeParse(errorSchema, parseJson(output)).data?.msg;

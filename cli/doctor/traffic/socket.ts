@@ -2,43 +2,26 @@
 
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
-import koffi from "koffi";
+import { CLOEXEC, NONBLOCK, int32, lastErrno, socketCalls as calls } from "#broker/linux/libc.ts";
 import { ipBytes, readIp } from "#broker/linux/netlink/route-codec.ts";
 import { type Family, type Ip, ip as toIp } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { Millis } from "#core/time.ts";
 import type { Namespace } from "./namespace.ts";
 
-const libc = koffi.load("libc.so.6");
-const call = (signature: string) => libc.func(signature) as (...values: unknown[]) => number;
-const calls = {
-  socket: call("int socket(int, int, int)"),
-  bind: call("int bind(int, const void *, uint32_t)"),
-  listen: call("int listen(int, int)"),
-  connect: call("int connect(int, const void *, uint32_t)"),
-  getsockname: call("int getsockname(int, void *, void *)"),
-  setsockopt: call("int setsockopt(int, int, int, const void *, uint32_t)"),
-  getsockopt: call("int getsockopt(int, int, int, void *, void *)"),
-  sendto: call("int64_t sendto(int, const void *, size_t, int, const void *, uint32_t)"),
-  recvfrom: call("int64_t recvfrom(int, void *, size_t, int, void *, void *)"),
-  close: call("int close(int)"),
-};
-
 /** The numbers of each family. `at` is the address's place in a struct sockaddr; `level` and the rest are for socket options. */
 const FAMILIES = {
   4: { domain: 2, any: toIp("0.0.0.0"), at: [4, 8], icmp: 1, level: 0, discover: 10, mtu: 14 },
   6: { domain: 10, any: toIp("::"), at: [8, 24], icmp: 58, level: 41, discover: 23, mtu: 24 },
 } as const;
-const CLOEXEC_NONBLOCK = 0o2000000 | 0o4000;
 const KINDS = { tcp: 1, udp: 2, icmp: 3 } as const;
-const ints = (...values: number[]): Buffer => Buffer.from(Int32Array.from(values).buffer);
 /** Level, name and value. */
 const OPTIONS = {
-  broadcast: [1, 6, ints(1)],
-  resetOnClose: [1, 13, ints(1, 0)],
+  broadcast: [1, 6, int32(1)],
+  resetOnClose: [1, 13, Buffer.concat([int32(1), int32(0)])],
   onEth0: [1, 25, Buffer.from("eth0\0")],
 } as const;
-const DONT_FRAGMENT = ints(2);
+const DONT_FRAGMENT = int32(2);
 /** Of a struct sockaddr_in6. IPv4 calls ignore the surplus. */
 const ADDRESS_BYTES = 28;
 const LARGEST_PACKET = 65_535;
@@ -77,7 +60,7 @@ export class Socket implements Disposable {
     };
     this.#family = family;
     this.#file = namespace.inside(() =>
-      required("socket", calls.socket(family.domain, type | CLOEXEC_NONBLOCK, number)),
+      required("socket", calls.socket(family.domain, type | CLOEXEC | NONBLOCK, number)),
     );
     for (const [level, name, value] of options
       .filter((one) => one !== "ipv6")
@@ -89,7 +72,7 @@ export class Socket implements Disposable {
   bind(port = 0): number {
     const address = this.#encode({ ip: this.#family.any, port });
     required("bind", calls.bind(this.#file, address, ADDRESS_BYTES));
-    required("getsockname", calls.getsockname(this.#file, address, ints(ADDRESS_BYTES)));
+    required("getsockname", calls.getsockname(this.#file, address, int32(ADDRESS_BYTES)));
     return address.readUInt16BE(2);
   }
 
@@ -106,10 +89,10 @@ export class Socket implements Disposable {
 
   /** What the kernel has learned about the path of a connected socket. */
   pathMtu(): number {
-    const mtu = ints(0);
+    const mtu = int32(0);
     required(
       "getsockopt",
-      calls.getsockopt(this.#file, this.#family.level, this.#family.mtu, mtu, ints(mtu.length)),
+      calls.getsockopt(this.#file, this.#family.level, this.#family.mtu, mtu, int32(mtu.length)),
     );
     return mtu.readInt32LE();
   }
@@ -124,7 +107,7 @@ export class Socket implements Disposable {
   receive(wanted: (bytes: Buffer) => boolean = () => true): Datagram | SocketError | undefined {
     const from = Buffer.alloc(ADDRESS_BYTES);
     for (;;) {
-      const size = ints(ADDRESS_BYTES);
+      const size = int32(ADDRESS_BYTES);
       const length = calls.recvfrom(this.#file, received, received.length, 0, from, size);
       const error = errorOf(length);
       if (error !== undefined) return error === "EAGAIN" ? undefined : error;
@@ -168,7 +151,7 @@ export async function poll<Result>(
 }
 
 const errorOf = (result: number): SocketError | undefined =>
-  result < 0 ? (ERRNO_NAMES.get(koffi.errno()) ?? `errno ${koffi.errno()}`) : undefined;
+  result < 0 ? (ERRNO_NAMES.get(lastErrno()) ?? `errno ${lastErrno()}`) : undefined;
 
 function required(name: string, result: number): number {
   const error = errorOf(result);

@@ -5,7 +5,7 @@ import { writeFileSync } from "node:fs";
 import { options, readOption } from "#broker/dhcp/options.ts";
 import type { Packet } from "#broker/dhcp/packet.ts";
 import { runCommand } from "#broker/linux/command.ts";
-import { type Ip, ipv4FromUint, macFromBytes } from "#core/address/address.ts";
+import { type Ip, ipv4FromUint } from "#core/address/address.ts";
 import { formatPrefix } from "#core/address/prefix.ts";
 import { asError } from "#core/errors.ts";
 import { PROBE_PORT } from "#core/ledger/probe.ts";
@@ -13,7 +13,7 @@ import { SECOND } from "#core/time.ts";
 import { DhcpClient } from "./dhcp-client.ts";
 import { acquireIpv6 } from "./dhcp6-client.ts";
 import type { Endpoint } from "./exchange.ts";
-import { type Namespace, createNamespace, nodeNamespace, runIp } from "./namespace.ts";
+import { type Namespace, addVeth, createNamespace, randomMac, runIp } from "./namespace.ts";
 import { poll } from "./socket.ts";
 
 const ETHERNET_MTU = 1_500;
@@ -38,14 +38,11 @@ export async function attachVm(network: VmNetwork, undo: AsyncDisposableStack): 
     if (network.hasIpv6) writeFileSync("/proc/sys/net/ipv6/conf/default/accept_dad", "0");
   });
   const port = PROBE_PORT + randomBytes(4).toString("hex");
-  const mac = macFromBytes(Buffer.concat([Buffer.of(0x02), randomBytes(5)]));
+  const mac = randomMac();
   const mtu = String(network.mtu);
   // A bridge without a fixed MAC takes the lowest of its ports.
-  const portEnd = [port, "address", `fe${mac.slice(2)}`, "mtu", mtu, "master", network.bridge];
-  const vmEnd = ["eth0", "address", mac, "mtu", mtu, "netns", namespace.path];
-  await runIp(nodeNamespace, "link", "add", ...portEnd, "up", "type", "veth", "peer", ...vmEnd);
-  undo.defer(async () => void (await runIp(nodeNamespace, "link", "del", port).catch(() => "")));
-  await runIp(namespace, "link", "set", "eth0", "up");
+  const own = ["address", `fe${mac.slice(2)}`, "mtu", mtu, "master", network.bridge];
+  await addVeth(namespace, { name: port, own, peer: ["address", mac, "mtu", mtu] }, undo);
 
   const client = undo.use(new DhcpClient(namespace, mac));
   const ack = await client.acquire(network.gateways);

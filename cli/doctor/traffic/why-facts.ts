@@ -3,6 +3,7 @@
 import type { LeaseAnswer } from "#api/contract.ts";
 import { savedRules } from "#broker/linux/firewall.ts";
 import { linesFrom, readFilters, readQueues } from "#broker/linux/link-facts.ts";
+import { firstFew } from "#core/first-few.ts";
 import { type RunningGuest, findGuest } from "./running-guest.ts";
 
 const MAX_RULES = 20;
@@ -45,10 +46,7 @@ export async function portFacts(
       ...egress.map((filter) => `egress ${filter}`),
       ...queues.map(({ text, dropped }) => `qdisc ${text}, ${dropped} dropped`),
     ],
-    rules:
-      rules.length > MAX_RULES
-        ? [...rules.slice(0, MAX_RULES), `and ${rules.length - MAX_RULES} more`]
-        : rules,
+    rules: firstFew(rules, MAX_RULES),
   };
 }
 
