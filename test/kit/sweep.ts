@@ -9,9 +9,11 @@ import { testSeed } from "./seed.ts";
 let seed: number | undefined;
 const streams = new Map<string, () => number>();
 
+export const isWholeSweep = (): boolean => process.env["TEST_SWEEPS"] === "whole";
+
 /** Every `step`th case, from a seeded start. Neighbours are mostly alike, so this covers more than a free choice. */
 export function everyNth<T>(step: number, cases: readonly T[]): T[] {
-  if (process.env["TEST_SWEEPS"] === "whole") return [...cases];
+  if (isWholeSweep()) return [...cases];
   const start = Math.floor(random() * Math.min(step, cases.length));
   return cases.filter((_, index) => index % step === start);
 }

@@ -10,6 +10,7 @@ import { layOutFolder, put } from "#packaging/tree.ts";
 import { namespaces } from "#test/kit/namespaces.ts";
 import { machineNetwork } from "#test/kit/machine-network.ts";
 import { run } from "#test/kit/process.ts";
+import { isWholeSweep } from "#test/kit/sweep.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 import { copyNetworkFiles, enterRoot } from "#test/packaging/bare-root.ts";
 import { PLUG_WAITING_VM, askOnce } from "#test/packaging/between-brokers.ts";
@@ -102,7 +103,11 @@ test("the README has the install page's commands", async () => {
   ]);
 });
 
-test.each(["From the .deb", "From a clone"] as const)("%s", async (way) => {
+const TRIED: (keyof typeof ways)[] = isWholeSweep()
+  ? ["From the .deb", "From a clone"]
+  : ["From the .deb"];
+
+test.each(TRIED)("%s", async (way) => {
   await using folder = await temporaryFolder();
   await using net = await namespaces("lab");
   const root = join(folder.path, "root");

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs the tests of the named kinds: unit, system, kubernetes, long. The last line is `N passed, N failed`; a skipped test fails the run.
+# Runs the tests of the named kinds: unit, system, kubernetes, systemd, long. The last line is `N passed, N failed`; a skipped test fails the run.
 set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
 cd "$root"
@@ -35,7 +35,7 @@ workers=${TEST_JOBS:-$workers}
 # These start first and in this order, so that no slow job runs alone at the end.
 SLOW='long-systemd long-traffic long-bench long-cloud-kill long-install-page long-upgrade long-newer-etcd long-power-cut
   long-fuzz long-torture long-takeover long-mass-death long-hundred-nodes kubernetes
-  e2e-1 e2e-2 e2e-3 unit cloud-e2e-1 stores-1 packaging cloud-e2e-2 torture stores-2 system unit-isolated crash faults upgrade traffic
+  e2e-1 e2e-2 e2e-3 e2e-4 e2e-5 unit cloud-e2e-1 stores-1 packaging cloud-e2e-2 torture stores-2 system unit-isolated crash faults upgrade traffic
   conformance fuzz long-reproducible long-arm64 long-lost-del web containerd bench go-version'
 
 list_files() {
@@ -48,7 +48,7 @@ system_jobs() {
   list_files 'lane-*'
   cut -d/ -f2 "$results/sorted" | uniq | while read -r folder; do
     case $folder in
-    e2e) shares=3 ;;
+    e2e) shares=5 ;;
     cloud-e2e | stores) shares=2 ;;
     *) echo "$folder $root/test/$folder/" && continue ;;
     esac
@@ -94,11 +94,12 @@ kinds() {
       alone="$alone alone"
       ;;
     kubernetes) echo "kubernetes $root/test/kubernetes/" ;;
+    systemd) echo "long-systemd $root/test/long/systemd.test.ts" ;;
     long)
       long_jobs
       alone="$alone long-alone"
       ;;
-    *) echo "test.sh: $kind is no kind of test; use unit, system, kubernetes or long" >&2 && exit 2 ;;
+    *) echo "test.sh: $kind is no kind of test; use unit, system, kubernetes, systemd or long" >&2 && exit 2 ;;
     esac
   done >"$results/jobs"
   in_order <"$results/jobs" >"$results/queue"
