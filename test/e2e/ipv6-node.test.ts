@@ -111,6 +111,11 @@ test("pods get both addresses, the node repairs IPv6, and teardown removes it", 
 
   await callBridge(node, "DEL", pods.two, two);
   expect(await run("ip -6 route")).not.toContain("a5e:c8");
+  // A DEL that finds no broker goes to the spool.
+  await node.broker.kill();
+  await callBridge(node, "DEL", pods.one, one);
+  await node.broker.start();
+  await shows(host, "ip -6 route", "a5e:3 ", false);
   await node.broker.stop();
   await node.cocoonNet("teardown", "--force", "--yes");
   const left = await Promise.all(
