@@ -3,8 +3,7 @@
 import { formatPrefix } from "#core/address/prefix.ts";
 import { problemOf } from "#core/problems/table.ts";
 import type { AddressOwner } from "#broker/addresses/owner.ts";
-import { createKeeper } from "#broker/keeper.ts";
-import type { Task } from "#broker/task.ts";
+import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import { clusterPrefixFault, clusterPrefixOf } from "#cluster/ipv6-prefix.ts";
 import type { ClusterConfig } from "#cluster/records.ts";
@@ -21,7 +20,7 @@ export interface ClusterPrefixOptions {
   readonly health: Pick<Health, "warn" | "clear">;
 }
 
-export interface ClusterPrefix extends Task {
+export interface ClusterPrefix extends Keeper {
   readonly take: (config: ClusterConfig) => void;
 }
 

@@ -18,5 +18,6 @@ export function wireClusterIpv6(
     inForce: () => served.recorded.ipv6Prefix,
     check: (next, before) => refuseIpv6Prefix(next, before, config.bridge),
   });
+  served.onChange(() => task.touch());
   return { ...task, nextHops: () => ipv6NextHops(netlink, recorded.primaryNIC) };
 }

@@ -5,6 +5,7 @@ import { prefixAddress } from "#core/address/prefix.ts";
 import type { PeerList } from "#core/cluster/peer-routes.ts";
 import { isCloud } from "#core/platforms.ts";
 import type { AddressOwner } from "#broker/addresses/owner.ts";
+import type { PeerFeedOptions } from "#broker/cluster/peer-feed.ts";
 import { linkWitness } from "#broker/linux/evidence/link-question.ts";
 import { hostAddresses } from "#broker/linux/peer-routes.ts";
 import { nextHopFirst } from "#broker/peers/node-address.ts";
@@ -37,6 +38,9 @@ export async function wireCluster(
   if (store === undefined || !isLocal) peerRoutes.set(undefined);
   if (store === undefined) return { tasks: [] };
   const { joinCluster } = await import("./member.ts");
+  const ipv6 = isLocal
+    ? (await import("./cluster-ipv6.ts")).wireClusterIpv6(host, owner)
+    : undefined;
   const membership = await joinCluster(
     {
       config,
@@ -53,20 +57,22 @@ export async function wireCluster(
       problems,
       ports: movePorts(services, host.kernel),
       site: siteOf(host, peerRoutes, undefined),
-      ...(isLocal && linkOf(host, peerRoutes)),
+      ...(ipv6 && linkOf(host, peerRoutes, ipv6)),
     },
     store,
   );
-  if (!config.reclaimer) return { membership, tasks: [membership] };
+  const tasks = ipv6 === undefined ? [membership] : [membership, ipv6];
+  if (!config.reclaimer) return { membership, tasks };
   const { nodeReclaimer } = await import("#broker/cluster/node-reclaimer.ts");
   const reclaimer = nodeReclaimer({ node: recorded.nodeName, clock, telemetry }, store);
-  return { membership, tasks: [membership, reclaimer] };
+  return { membership, tasks: [...tasks, reclaimer] };
 }
 
 /** Without a cloud, nodes route to each other and ask each other by ARP. */
 function linkOf(
   { config, recorded, addresses, netlink, telemetry }: Host,
   peerRoutes: PeerRoutes,
+  ipv6: NonNullable<PeerFeedOptions["ipv6"]>,
 ): Pick<ClusterNode, "peers" | "link"> {
   const { nodeName: node, primaryNIC: nic } = recorded;
   const nextHop = nextHopFirst(nic);
@@ -74,6 +80,7 @@ function linkOf(
     peers: {
       node,
       nic,
+      ipv6,
       addresses: async () => nextHop(await hostAddresses(netlink, config.bridge)),
       set: (list: PeerList | undefined) => peerRoutes.set(list),
     },

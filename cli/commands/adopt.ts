@@ -64,8 +64,12 @@ export function adoptCommand(context: Context): Command {
     const listed = options.ipsFile === undefined ? undefined : await readIpsFile(options.ipsFile);
     const routed = listed === undefined ? await routedAddresses(context, platform) : undefined;
     const facts = { ...readLocalFacts(), existing, listed, routed };
-    const planWith = (subnet: string | undefined): AdoptionPlan =>
-      planAdoption({ ...config, platform, makeDefault, subnet }, facts, rfc3339(context.now()));
+    const planWith = (subnet: string | undefined, ipv6Prefix = config.ipv6Prefix): AdoptionPlan =>
+      planAdoption(
+        { ...config, platform, makeDefault, subnet, ipv6Prefix },
+        facts,
+        rfc3339(context.now()),
+      );
     // A node that has its pool asks for nothing: its broker tells the cluster what it serves.
     const asksCluster = config.store !== undefined && existing === undefined;
     const plan = asksCluster
