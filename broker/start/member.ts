@@ -142,6 +142,7 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
       version: API_VERSION,
       eniIDs: [...eniIDs],
       gateway: recorded.gateway,
+      ...(served.recorded.ipv6Prefix && { ipv6Prefix: served.recorded.ipv6Prefix }),
       ...machineOf(recorded),
       ...usageOf(ledger, pool),
       problems: problems.current(),

@@ -88,6 +88,7 @@ export async function reportOf(
   const cluster = node.cluster.membership?.view();
   return {
     ...identityOf(node.network.poolFile, config, bootId),
+    ...(served.recorded.ipv6Prefix && { ipv6Prefix: served.recorded.ipv6Prefix }),
     since: since + clock.ahead(),
     setup,
     warnings: [...warnings, ...changed],

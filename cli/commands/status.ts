@@ -130,6 +130,7 @@ function forPeople(status: StatusAnswer, now: number): string {
       `${state}, since ${relative(status.since, now)} (process ${status.processId}, version ${status.version})`,
     ],
     ["node", `${status.node}, platform ${status.platform}, bridge ${status.bridge}`],
+    ...(status.ipv6Prefix === undefined ? [] : [["IPv6 prefix", status.ipv6Prefix] as const]),
     [
       "ledger",
       `${condition}, durability ${durability}, ${records} records${detail === undefined ? "" : `: ${detail}`}`,

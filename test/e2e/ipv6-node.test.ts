@@ -63,6 +63,7 @@ test("pods get both addresses, the node repairs IPv6, and teardown removes it", 
   await shows(host, "ip -6 route", "fd00:94::a5e:2 dev cni0");
   expect(await run("ip -6 route show default")).toContain("proto ra");
   expect(await run("ip -6 address show cni0")).toMatch(/fe80::1\/64 scope link nodad/);
+  expect(await node.status()).toMatchObject({ ipv6Prefix: PREFIX });
   expect(await problems(node)).not.toMatch(/ipv6|ip6tables/i);
   await callBridge(node, "CHECK", pods.old, old);
 
