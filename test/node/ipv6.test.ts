@@ -62,7 +62,7 @@ test("a peer behind a router needs an IPv6 address that is not link-local", () =
     { addresses: [own] },
   );
   const router = [ip("2001:db8::b"), { link: 2, nic: "eth0", via: ip("fe80::99") }] as const;
-  const host = { addresses: [], ours: [], foreign: [], paths: new Map([...paths, router]) };
+  const host = { addresses: [], ours: [], foreign: [], paths: new Map(paths).set(...router) };
   const plan = planPeerRoutes(list, [], host);
   expect(plan.set.map(({ via }) => via)).toEqual(["fe80::a", "fe80::99"]);
   expect(plan.unrouted).toMatchObject([{ node: "c", reason: "no-ipv6-address" }]);
