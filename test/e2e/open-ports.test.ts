@@ -6,11 +6,17 @@ import { expect, test } from "vitest";
 import { ip } from "#core/address/address.ts";
 import { client } from "#test/kit/client-packet.ts";
 import { namespaces } from "#test/kit/namespaces.ts";
-import { GATEWAY, type ServingNode, startNode } from "#test/kit/serving-node.ts";
+import {
+  GATEWAY,
+  type ServingNode,
+  startNode,
+  poolFile,
+  waitForState,
+} from "#test/kit/serving-node.ts";
 import { openTap } from "#test/kit/tap.ts";
 import { arpRequest } from "./ethernet.ts";
 import { addPod, addressOf } from "./runtime.ts";
-import { run } from "./vm-frames.ts";
+import { inSet, received, run } from "./vm-frames.ts";
 
 const at = (host: number) => `10.94.0.${host}`;
 const duplicate = async (node: ServingNode) =>
@@ -79,4 +85,22 @@ test("without the MAC check, a VM that was heard once counts, and one that resum
   expect(await node.vms.boot(client(1))).toBe(at(3));
   expect(await duplicate(node)).toBeUndefined();
   await expect.poll(() => (send(3), duplicate(node))).toContain("and paused");
+});
+
+test("a running VM that only answers ARP gets its lease when its address is imported", async () => {
+  await using node = await startNode({ pool: { ...poolFile(), ips: [at(100)] } });
+  using tap = openTap(node, "silent");
+  const reply = arpRequest({ from: client(1), ip: ip(at(5)), target: ip(GATEWAY) });
+  reply.writeUInt16BE(2, 20);
+  const isQuestion = (frame: Buffer) => frame.subarray(38, 42).join(".") === at(5);
+  using undo = new DisposableStack();
+  undo.adopt(
+    setInterval(() => received(tap).some(isQuestion) && tap.send(reply), 10),
+    clearInterval,
+  );
+  await inSet(node, "guarded", "silent");
+  const ethers = join(node.folder, "ethers");
+  await writeFile(ethers, `${client(1)} ${at(5)}\n`);
+  await node.cocoonNet("vm", "import", ethers);
+  await waitForState(node, at(5), "leased");
 });
