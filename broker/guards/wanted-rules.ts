@@ -40,6 +40,7 @@ export function rulesOf(
   const strict = config.guestIsolation === "strict";
   const served = blocks().filter(({ subnet }) => subnet.family === 4);
   const limit = config.dhcpLeasesPerPort;
+  const isFiltered = kernel.filtersBridge();
   const prefix = ipv6Prefix?.();
   return {
     bridge: config.bridge,
@@ -49,8 +50,8 @@ export function rulesOf(
     macCheck: config.guestMacCheck,
     strict,
     isInCluster: config.store !== undefined,
-    ruleIsolation:
-      !strict && bridgeMac !== undefined && kernel.filtersBridge() ? { bridgeMac } : undefined,
+    isFiltered,
+    ruleIsolation: !strict && bridgeMac !== undefined && isFiltered ? { bridgeMac } : undefined,
     metadata: config.allowMetadata === false ? metadataServer : [],
     nodePorts: config.dropNodeAccess ? config.allowNodePort : undefined,
     rate:

@@ -41,6 +41,20 @@ export const proxyArpRules = (bridgeMac: Mac): readonly string[] =>
     "oifname . arp saddr ip @onlink",
   ].map((match) => `arp saddr ether ${bridgeMac} ${match} drop`);
 
+/**
+ * With br_netfilter, a packet would be tracked on its way to a router VM. NAT is decided there once, so the node would not
+ * masquerade the packet when the router forwards it unchanged.
+ */
+export function untrackedRules({ routed }: GrantRules, subnets: readonly string[]): string[] {
+  const own = `{ ${[...new Set(subnets)].join(", ")} }`;
+  return (subnets.length === 0 ? [] : routed)
+    .flatMap((destination) => [
+      `ip saddr ${own} ip daddr != ${own} ip daddr ${destination}`,
+      `ip daddr ${own} ip saddr != ${own} ip saddr ${destination}`,
+    ])
+    .map((match) => `meta pkttype other iifname != @elsewhere ${match} notrack`);
+}
+
 /** For strict isolation. With br_netfilter it also sees bridged frames, which the bridge's rules have already judged. */
 export function strictRules(
   grants: GrantRules,

@@ -2,7 +2,13 @@
 
 import type { Mac } from "#core/address/address.ts";
 import { type AccessRules, accessChains, restrictsAccess } from "./access-rules.ts";
-import { PARTNER_ISOLATION, partnerRules, proxyArpRules, sourceRules } from "./grant-rules.ts";
+import {
+  PARTNER_ISOLATION,
+  partnerRules,
+  proxyArpRules,
+  sourceRules,
+  untrackedRules,
+} from "./grant-rules.ts";
 import {
   ACCESS_TABLE,
   GUARD_TABLES,
@@ -27,6 +33,8 @@ export interface GuardRules extends AccessRules {
   readonly macCheck: boolean;
   /** VMs may come from other nodes with their addresses. */
   readonly isInCluster?: boolean;
+  /** Whether br_netfilter passes the bridge's frames to the IPv4 rules. */
+  readonly isFiltered?: boolean;
   /** Set where a rule isolates ports in place of their flag. */
   readonly ruleIsolation: { readonly bridgeMac: Mac } | undefined;
   /** DHCP requests that one port may send. Undefined: no limit. */
@@ -136,6 +144,8 @@ function requestChains(rules: GuardRules): readonly string[] {
     const log = groups && `log prefix "solicit" group ${groups.reports} snaplen ${LONGEST_REQUEST}`;
     chains.push(perPort("soliciting", "1m"), ...routerChains(ipv6Prefix, log, limit("soliciting")));
   }
+  if (grants !== undefined && rules.isFiltered === true)
+    entry.push(...untrackedRules(grants, rules.subnets));
   if (onRequest.length > 0) {
     chains.push(chain("on_request", onRequest));
     entry.push("udp dport 67 iifname != @elsewhere goto on_request");

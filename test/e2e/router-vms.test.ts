@@ -30,6 +30,7 @@ const OTHER_HOSTS = [
   ["strict", 0],
   ["strict", 1],
   ["false", 0],
+  ["false", 1],
 ] as const;
 
 test.concurrent.each([["true", 0] as const, ...oneOf(OTHER_HOSTS)])(
@@ -54,10 +55,8 @@ test.concurrent.each([["true", 0] as const, ...oneOf(OTHER_HOSTS)])(
     );
     await reaches(vm, ALLOWED);
     await reaches(firewall, BLOCKED);
-    if (filters === 0) {
-      await sh(firewall, `iptables -t nat -I POSTROUTING -s ${other.ip} -j RETURN`);
-      await reaches(other, ALLOWED);
-    }
+    await sh(firewall, `iptables -t nat -I POSTROUTING -s ${other.ip} -j RETURN`);
+    await reaches(other, ALLOWED);
     await node.broker.stop();
     await node.broker.start();
     await sh(firewall, "ip neighbour flush all");
