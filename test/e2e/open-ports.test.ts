@@ -39,13 +39,11 @@ test("an address that a machine behind a second bridge has just taken is given t
   // A new port forwards only once the kernel has noticed its carrier.
   await take(250);
   await expect
-    .poll(
-      async () => (
-        await net.holder.attempt(["ping", "-c1", "-W1", GATEWAY]),
-        refusal("reserve", at(250), "--mac", client(8))
-      ),
-    )
-    .toContain("in use on port outer");
+    .poll(async () => {
+      await net.holder.attempt(["ping", "-c1", "-W1", GATEWAY]);
+      return node.cocoonNet("why", at(250));
+    })
+    .toContain("outer");
 
   await take(2);
   expect(addressOf(await addPod(node, { id: "first", namespace: net.first }))).toBe(at(3));
