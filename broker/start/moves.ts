@@ -115,6 +115,12 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
     ];
   });
   health.warn("floating", () => splitFloating(ledger, (ip) => isOfPool(pool, ip)));
+  /** A lease from the time of the MAC's present port is its VM's, even if that VM is idle. */
+  function isNewerThanLeases(mac: Mac): boolean {
+    const seen = ports.firstSeen(mac);
+    const ahead = host.clock.ahead();
+    return seen !== undefined && ledger.heldByGuest(mac).every(({ since }) => since + ahead < seen);
+  }
   const follower = createFollower({
     follows: config.follow,
     fetch,
@@ -131,6 +137,7 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
     },
     hasOnlyOldLease: (mac) =>
       !ports.isPresent(mac) &&
+      isNewerThanLeases(mac) &&
       (ledger.offers.of(mac) ?? reservationFor(ledger, applicantOf({ mac }))) === undefined,
     isNewcomer: (mac) => ports.isNewcomer(mac),
     firstSeen: (mac) => ports.firstSeen(mac),

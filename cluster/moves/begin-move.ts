@@ -40,6 +40,7 @@ export async function beginMove(
   const from = seen.from ?? seen.to;
   const orphan = isClaimed(order) && !namesOrphan(order, seen) ? undefined : seen.orphan;
   if (isClaimed(order)) requireCheck(ip, seen, from, orphan !== undefined);
+  if (from.isOver && orphan?.vm?.reservation !== undefined) requireRecords(ip, seen.to);
   if (isCloud(seen.to.platform)) await checkCloud(hands, ip, [from, seen.to], signal);
   const next = moveBetween(
     isClaimed(order) ? { ...seen, move: undefined, orphan } : seen,
@@ -84,6 +85,18 @@ function requireCheck(ip: Ip, seen: SeenAddress, from: SeenParty, isOrphan: bool
   throw new BrokerError("unsupported", `${from.node} has ${ip} and runs an earlier release`, {
     hint: "upgrade it, or use cocoon-net move",
   });
+}
+
+/** No living node could keep the reservation that an earlier release does not take. */
+function requireRecords(ip: Ip, { node, features }: SeenParty): void {
+  if (features.includes("vm-records" satisfies Feature)) return;
+  throw new BrokerError(
+    "unsupported",
+    `${node} runs an earlier release, and would lose the reservation of ${ip}`,
+    {
+      hint: "upgrade it, or name another node",
+    },
+  );
 }
 
 /** Before anybody loses anything: the address must be one that the cloud can move, and find a place. */
