@@ -101,8 +101,8 @@ test("a VM migrates again before its second node has asked", async () => {
     await migrate(one, vm);
     await expect.poll(() => run(one, "leases --cluster")).toMatch(new RegExp(`${vm.ip} .*node-1`));
   }
+  await expect.poll(() => two.leaseOf(vm.ip)).toBeUndefined();
   expect(await vm.reaches(ROUTER)).toBe(true);
-  expect(await two.leaseOf(vm.ip)).toBeUndefined();
 });
 
 test("a cluster reservation comes to a VM that only Cocoon names, without DHCP", async () => {
