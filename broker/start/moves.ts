@@ -117,9 +117,9 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
   health.warn("floating", () => splitFloating(ledger, (ip) => isOfPool(pool, ip)));
   /** A lease from the time of the MAC's present port is its VM's, even if that VM is idle. */
   function isNewerThanLeases(mac: Mac): boolean {
-    const seen = ports.firstSeen(mac);
+    const seen = ports.firstSeen(mac) ?? Infinity;
     const ahead = host.clock.ahead();
-    return seen !== undefined && ledger.heldByGuest(mac).every(({ since }) => since + ahead < seen);
+    return ledger.heldByGuest(mac).every(({ since }) => since + ahead < seen);
   }
   const follower = createFollower({
     follows: config.follow,
