@@ -82,6 +82,17 @@ export function preferred(
   );
 }
 
+/**
+ * The address that the MAC uses without a lease, if it may have it. A VM with a static IPv4 address still asks by DHCPv6. A lease
+ * of another address would turn on its source check, and stop its IPv4 traffic.
+ */
+export const addressInUse = (ledger: Ledger, pool: Pool, mac: Mac): Ip | undefined =>
+  Iterator.from(ledger.holders.addresses()).find(
+    (ip) =>
+      ledger.holders.of(ip).some(({ macs }) => macs.includes(mac)) &&
+      obstacleTo(ledger, pool, mac, ip) === undefined,
+  );
+
 /** Why the MAC may not have the address; undefined when it may. The guest reads this text, so it names no other holder. */
 export function obstacleTo(
   ledger: Ledger,

@@ -19,6 +19,7 @@ import {
 import { placeOfFamily, poolSize } from "#core/space/pool.ts";
 import type { Pool } from "#core/address/range.ts";
 import {
+  addressInUse,
   applicantOf,
   containerOf,
   isOfLastTenth,
@@ -90,7 +91,8 @@ export function offerAddress(
   if (settled !== undefined && (stays || (reserved ?? settled) === settled))
     return { kind: "offer", ip: settled, shortened: false };
   const place = placeOfFamily(pool, 4);
-  const own = reserved ?? preferred(ledger, pool, mac, requested);
+  const used = ipv6 === true ? addressInUse(ledger, pool, mac) : undefined;
+  const own = reserved ?? used ?? preferred(ledger, pool, mac, requested);
   const choice =
     own === undefined ? chooseAddress(ledger, pool, place, []) : { ip: own, shortened: false };
   if (probe === true && choice?.shortened !== false) return { kind: "closed" };

@@ -219,3 +219,10 @@ test("settings need no lease, prefixes are refused, and every drop is counted", 
   });
   expect(tally.received["v6-solicit"]).toBe(13);
 });
+
+test("a VM that uses a static IPv4 address without a lease gets the twin of that one", async () => {
+  const { rapid, heldBy, ledger } = await dualNode();
+  ledger.holders.add(address(4), { ports: ["tap"], macs: [mac(1)], isChecked: false });
+  await rapid(1);
+  expect(heldBy(1)).toBe(address(4));
+});
