@@ -8,10 +8,12 @@ import { startBroker, type BrokerProcess } from "#test/kit/broker-process.ts";
 import { joinUplink, layOutNode, type Node } from "#test/kit/node.ts";
 import { namespaces } from "#test/kit/namespaces.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
+import { waitFor } from "#test/kit/wait-for.ts";
 
 const SUBNET = "10.88.100.0/24";
 const GATEWAY = "10.88.100.1";
-const STEPS = 11 + LIFE_STEPS;
+const IPV6_PREFIX = "fd00:88::/64";
+const STEPS = 12 + LIFE_STEPS;
 const KEEP = process.env["DEMO_KEEP"] === "1";
 /** Port 0 takes any free port. */
 const WEB_PORT = Number(process.env["DEMO_PORT"] ?? 0);
@@ -37,6 +39,8 @@ async function demonstrate(steps: Steps): Promise<void> {
     "local",
     "--subnet",
     SUBNET,
+    "--ipv6-prefix",
+    IPV6_PREFIX,
     "--node-name",
     "demo",
     "--manage-iptables",
@@ -54,6 +58,7 @@ async function demonstrate(steps: Steps): Promise<void> {
     containerd.runContainer("demo"),
   );
   await using tenant = await bootFirstVm(steps, node);
+  await showIpv6(steps, node, { container, tenant });
   await surviveKill(steps, node, broker, { container, tenant });
   await using lastVm = await showLifeCycle(steps, node, tenant);
   if (web !== undefined) await keepRunning(web.address);
@@ -70,6 +75,21 @@ function keepRunning(address: string): Promise<void> {
     `\nThe node keeps running. Open http://${address}/ in a browser. Press Ctrl-C to end the demo.`,
   );
   return new Promise((resolve) => (interrupt = resolve));
+}
+
+async function showIpv6(steps: Steps, node: Node, { container, tenant }: Tenants): Promise<void> {
+  const twinOf = async (ip: string): Promise<string> =>
+    JSON.parse(await node.cocoonNet("why", ip, "--output", "json")).ipv6;
+  const shown = await steps.step("ping from the container to the VM over IPv6", async () => {
+    const own = await twinOf(await container.address());
+    const other = await twinOf(await tenant.address());
+    await tenant.addIpv6(other);
+    await waitFor(() => container.exec(["ping", "-c", "1", "-W", "1", other]).catch(() => false), {
+      what: `an answer of ${other}`,
+    });
+    return `container ${own}, ${tenant.kind} ${other}`;
+  });
+  steps.show(shown);
 }
 
 async function surviveKill(

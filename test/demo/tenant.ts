@@ -13,6 +13,8 @@ export type Tenant = AsyncDisposable & {
   address(): Promise<string>;
   /** Pings from the tenant; throws without an answer. */
   ping(ip: string): Promise<void>;
+  /** Busybox has no DHCPv6 client, so the tenant sets its IPv6 address itself. Its routes come by router advertisement. */
+  addIpv6(ip: string): Promise<unknown>;
 };
 
 export type TenantSetting = {
@@ -29,6 +31,7 @@ export async function virtualMachine(setting: TenantSetting): Promise<Tenant> {
     kind: "virtual machine",
     address: async () => (await guest.lease()).ip,
     ping: async (ip) => void (await guest.exec(`ping -c 1 -W 10 ${ip}`)),
+    addIpv6: (ip) => guest.exec(`ip address add ${ip}/128 dev eth0`),
     [Symbol.asyncDispose]: () => guest[Symbol.asyncDispose](),
   };
 }
@@ -53,6 +56,7 @@ export async function dhcpClient(
     namespace: net.guest,
     address: async () =>
       waitFor(() => /GUEST-LEASE ([\d.]+)/.exec(client.stdout())?.[1], { what: "a lease" }),
+    addIpv6: (ip) => net.guest.exec(["ip", "address", "add", `${ip}/128`, "dev", "eth0"]),
     async ping(ip) {
       const isAnswered = async () =>
         (await net.guest.attempt(["ping", "-c", "1", "-W", "10", ip])).code === 0;
