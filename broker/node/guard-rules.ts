@@ -232,6 +232,8 @@ function sourceChains(rules: GuardRules): readonly string[] {
       ...(rules.isInCluster === true
         ? [
             "arp saddr ip != 0.0.0.0 goto on_unleased",
+            // QEMU's RARP may be the only frame of an idle VM.
+            "ether type 0x8035 goto on_unleased",
             ...withIpv6(
               `ip6 saddr ${rules.ipv6Prefix} icmpv6 type nd-neighbor-solicit goto on_unleased`,
             ),

@@ -26,12 +26,12 @@ test.each(oneOf(Object.keys(centralServers)))("%s: the VMs keep their addresses"
   for (const vm of vms) expect(await vm.reaches(ROUTER)).toBe(true);
   await one.broker.start();
 
-  // The other host crashes. One VM has just migrated, and one ends with the host.
-  const [migrated, ended] = [vms[0]!, vms[1]!];
+  // The other host crashes. Two VMs have just migrated, and one ends with the host.
+  const [migrated, ended, idle] = [vms[0]!, vms[1]!, vms[2]!];
   const recent = () => readFile(join(two.paths.state, "recent-vms.json"), "utf8");
-  await expect.poll(recent).toContain(mac(1));
-  await expect.poll(recent).toContain(mac(2));
+  for (const number of [1, 2, 3]) await expect.poll(recent).toContain(mac(number));
   await two.broker.kill();
+  idle.resumeOn(one)[Symbol.dispose]();
   migrated.resumeOn(one)[Symbol.dispose]();
   const status = async () => (await one.tryCocoonNet("status", "-o", "wide")).stdout;
   await expect.poll(() => migrated.reaches(ROUTER, 20).then(status)).toContain(migrated.ip);
@@ -41,7 +41,7 @@ test.each(oneOf(Object.keys(centralServers)))("%s: the VMs keep their addresses"
   await two.broker.start();
   // A MAC that appears only now was no live migration.
   ended.resumeOn(one);
-  expect(await migrated.reaches(ROUTER)).toBe(true);
+  for (const vm of [migrated, idle]) expect(await vm.reaches(ROUTER)).toBe(true);
   await expect.poll(() => ended.reaches(ROUTER, 20).then(status)).toContain(ended.ip);
   expect(await two.leaseOf(ended.ip)).toMatchObject({ mac: mac(2) });
 });
