@@ -53,7 +53,8 @@ export function returnsViaHome(network: Translation, { original, reply }: Flow):
     network.masquerade &&
     original.protocol !== TCP &&
     original.destination === reply.source &&
-    (network.blocks ?? []).some(({ ips }) => ips?.includes(original.source)) &&
+    // The address may be leased and not listed yet.
+    (network.blocks ?? []).some(({ ips, subnet }) => ips && containsIp(subnet, original.source)) &&
     !network.noMasqueradeCidrs.some((cidr) => containsIp(cidr, original.destination))
   );
 }

@@ -28,6 +28,7 @@ function flow(protocol: number, source: string, destination: string, server = de
 test.each([
   ["a ping to an outside host", true, flow(ICMP, MOVED, OUTSIDE)],
   ["UDP to an outside host", true, flow(UDP, MOVED, OUTSIDE)],
+  ["UDP of an address that is still arriving", true, flow(UDP, "10.94.1.8", OUTSIDE)],
   ["TCP", false, flow(TCP, MOVED, OUTSIDE)],
   ["UDP inside the cluster", false, flow(UDP, MOVED, "10.94.3.3")],
   ["UDP to a service's address", false, flow(UDP, MOVED, "10.96.0.10", "10.94.3.3")],
