@@ -24,8 +24,6 @@ const REST: Millis = 90 * SECOND;
 /** Two keys each, and etcd takes 128 operations. */
 const BATCH = 50;
 const EVACUATED = 100;
-/** Between the pings of each of those VMs. An outage is measured too long by up to this time. */
-const PING_EVERY: Millis = 50;
 
 /** A VM goes back and forth between two nodes that are not its home, and pings a pod of the third. */
 async function migrations(dist: string): Promise<Subject> {
@@ -66,7 +64,13 @@ async function evacuations(dist: string): Promise<Subject> {
   for (let count = 1; count <= EVACUATED; count++) {
     await home.broker.ask("PUT", `/v1/vms/vm-${count}`, { macs: [mac(count)] });
     vms.push(undo.use(await runVm(home, mac(count))));
-    await vms.at(-1)!.reaches(pod);
+  }
+  await reachAll();
+
+  /** One VM pings at a time, so that the measurement takes no processor from the brokers. */
+  async function reachAll(): Promise<void> {
+    for (const vm of vms)
+      if (!(await vm.reaches(pod))) throw new Error(`${vm.ip} did not follow its VM`);
   }
 
   async function evacuate(from: LocalNode, to: LocalNode): Promise<Millis> {
@@ -80,11 +84,7 @@ async function evacuations(dist: string): Promise<Subject> {
     for (const vm of vms) old.use(vm.resumeOn(to));
     await delay(SECOND);
     const begun = performance.now();
-    const [, ...answered] = await Promise.all([
-      from.namespace.exec(["ip", "link", "delete", "group", "7"]),
-      ...vms.map((vm) => vm.reaches(pod, WAIT_LIMIT_MS, PING_EVERY)),
-    ]);
-    if (answered.includes(false)) throw new Error("an address did not follow its VM");
+    await Promise.all([from.namespace.exec(["ip", "link", "delete", "group", "7"]), reachAll()]);
     return performance.now() - begun;
   }
 
