@@ -36,7 +36,7 @@ export const guardSettings = {
   }),
   guestMacCheck: setting("switch", "guest-mac-check", z.optional(z.boolean()), {
     fallback: "as at the last start; true on a new node",
-    meaning: "A VM may send only with its own MACs and leased IPv4 addresses. Needs nft.",
+    meaning: "A VM may send only with its own MACs and leased addresses. Needs nft.",
     usedBy: ["daemon", "conflist"],
   }),
   allowMetadata: setting("switch", "allow-metadata", z.optional(z.boolean()), {
