@@ -270,7 +270,7 @@ export function createGuards(options: GuardsOptions): Guards {
       if (rules.isInCluster === true) ranBefore = ranJustBefore(kernel, now());
       markAlive();
       recallPorts(ports, kernel, answers, now());
-      ipv6.locals.recall(kernel.sets.keys(guardSets.locals) ?? []);
+      ipv6.locals.recall();
       rules = rulesOf(options, links.bridge?.mac);
       // The flags of running VMs stay as they are until the tables are written.
       ports.isolation.byRule = rules.ruleIsolation !== undefined;

@@ -28,7 +28,7 @@ const runningPorts = ({ bridge: { links } }: PortGuards): number[] =>
     .map(({ index }) => index);
 
 /** A saved ruleset brings the sets of another boot. Earlier releases stored no boot, and their sets could not be loaded. */
-const isOfThisBoot = (kernel: PortKernel): boolean =>
+export const isOfThisBoot = (kernel: PortKernel): boolean =>
   kernel.sets.keys(guardSets.boot)?.includes(String(kernel.boot)) ?? true;
 
 /** The MACs that had a running port when the last broker ended, if that was a moment ago. Call it before the tables are written. */
