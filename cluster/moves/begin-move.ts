@@ -6,6 +6,7 @@ import { type Claim, isClaimed } from "#core/decide/keep-address.ts";
 import { BrokerError } from "#core/errors.ts";
 import { capabilitiesOf, isCloud } from "#core/platforms.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
+import { refuseCollisionOn } from "#cluster/ipv6-prefix.ts";
 import type { CloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import { settle } from "#cluster/settle.ts";
 import { singleOn } from "./cloud-part.ts";
@@ -41,6 +42,7 @@ export async function beginMove(
   const orphan = isClaimed(order) && !namesOrphan(order, seen) ? undefined : seen.orphan;
   if (isClaimed(order)) requireCheck(ip, seen, from, orphan !== undefined);
   if (from.isOver && orphan?.vm?.reservation !== undefined) requireRecords(ip, seen.to);
+  if (isCloud(seen.to.platform)) await refuseCollisionOn(central, to);
   if (isCloud(seen.to.platform)) await checkCloud(hands, ip, [from, seen.to], signal);
   const next = moveBetween(
     isClaimed(order) ? { ...seen, move: undefined, orphan } : seen,
