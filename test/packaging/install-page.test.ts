@@ -96,7 +96,7 @@ test("a VM that asks once between two brokers gets its lease, after a crash and 
     let vm: Running | undefined;
     await systemctl.restartAround(signal, async () => {
       const before = await unanswered();
-      vm = host.spawn(askOnce(60).split(" "));
+      vm = host.spawn(askOnce(300).split(" "));
       await expect.poll(unanswered).not.toBe(before);
     });
     expect((await vm?.exited)?.stderr).toContain("lease of 10.77.100.2 obtained");
