@@ -78,6 +78,7 @@ export async function expectAllPaths(guests: readonly Guest[], when: string): Pr
             protocol,
             address,
             port: PORT,
+            family: 4,
           } as const;
           const name = `${when}: ${from.end.name} to ${to.end.name} by ${protocol}`;
           return {

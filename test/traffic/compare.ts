@@ -5,7 +5,7 @@ import { awakeTime } from "#test/kit/wait-for.ts";
 import type { Lab } from "./lab.ts";
 import { type Expectation, type Outcome, expectationOf } from "./model.ts";
 import { startProbe } from "./probes.ts";
-import { PATHS, type Path } from "./table.ts";
+import { DUAL_STACK_PATHS, PATHS, type Path } from "./table.ts";
 
 /** Waits are counted in ticks, which last longer on a busy machine. */
 const TICK_MS = 50;
@@ -64,9 +64,10 @@ export async function compare(lab: Lab, step: string, repairing = false): Promis
     }
     return rounds;
   };
-  const rounds = await settle(PATHS, repairing);
+  const all = lab.situation.ipv6 ? DUAL_STACK_PATHS : PATHS;
+  const rounds = await settle(all, repairing);
   // A repair may have broken a path that matched before it.
-  if (repairing && rounds > 1) await settle(PATHS, false);
+  if (repairing && rounds > 1) await settle(all, false);
   // A path that the host may prevent gets a second try before it needs an explanation.
   const prevented = [...results.values()].filter((one) => differs(one) && passes(one.outcome));
   if (prevented.length > 0) await round(prevented.map(({ path }) => path));
@@ -78,7 +79,7 @@ export function describe(results: readonly Result[]): string {
   const groups = Map.groupBy(
     results,
     ({ path, outcome, found }) =>
-      `${path.from.name}, ${path.way}: expected ${outcome}, found ${found}`,
+      `IPv${path.family}, ${path.from.name}, ${path.way}: expected ${outcome}, found ${found}`,
   );
   return [...groups]
     .map(([what, some]) => {

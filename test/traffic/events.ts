@@ -5,6 +5,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { expect } from "vitest";
 import { waitFor } from "#test/kit/wait-for.ts";
 import { passes } from "./compare.ts";
+import { inIpv6 } from "./ipv6.ts";
 import type { Lab } from "./lab.ts";
 import { expectationOf } from "./model.ts";
 import { udpSocket } from "./probes.ts";
@@ -20,11 +21,11 @@ export type Event = {
 const isLegacy = (lab: Lab): boolean => lab.situation.host.lacks === "nftables";
 
 const flush = (lab: Lab): Promise<string> =>
-  lab.run(
-    isLegacy(lab)
-      ? "for table in filter nat mangle; do iptables -w -t $table -F; iptables -w -t $table -X; done"
-      : "nft flush ruleset",
-  );
+  isLegacy(lab)
+    ? lab.runForFamilies(
+        "for table in filter nat mangle; do iptables -w -t $table -F; iptables -w -t $table -X; done",
+      )
+    : lab.run("nft flush ruleset");
 
 /** The broker removes a foreign rule from its chain, which shows that it has read the rules before that one. */
 async function untilRulesRead(lab: Lab): Promise<void> {
@@ -34,15 +35,22 @@ async function untilRulesRead(lab: Lab): Promise<void> {
   });
 }
 
-const save = (lab: Lab): Promise<string> =>
-  lab.run(
-    isLegacy(lab)
-      ? 'iptables-save >"$FOLDER/saved"'
-      : '{ echo flush ruleset; nft list ruleset; } >"$FOLDER/saved"',
-  );
+async function save(lab: Lab): Promise<void> {
+  if (isLegacy(lab))
+    return void (await lab.runForFamilies('iptables-save >"$FOLDER/saved-iptables"'));
+  await lab.run('{ echo flush ruleset; nft list ruleset; } >"$FOLDER/saved"');
+  // Beside IPv4 NAT rules, nft 1.0.6 lists those of ip6tables without their targets.
+  if (lab.situation.ipv6)
+    await lab.run('ip6tables-save -t nat | grep -v COCOON-NET >"$FOLDER/saved-nat"');
+}
 
-const load = (lab: Lab): Promise<string> =>
-  lab.run(isLegacy(lab) ? 'iptables-restore -w <"$FOLDER/saved"' : 'nft -f "$FOLDER/saved"');
+async function load(lab: Lab): Promise<void> {
+  if (isLegacy(lab))
+    return void (await lab.runForFamilies('iptables-restore -w <"$FOLDER/saved-iptables"'));
+  await lab.run('nft -f "$FOLDER/saved"');
+  if (lab.situation.ipv6)
+    await lab.run('nft delete table ip6 nat; ip6tables-restore -w <"$FOLDER/saved-nat"');
+}
 
 async function reboot(lab: Lab, addRules: () => Promise<unknown>, hostPorts = true): Promise<void> {
   await lab.powerOn();
@@ -63,17 +71,19 @@ async function reuse(lab: Lab, end: End): Promise<void> {
   });
   if (masqueraded === undefined) return lab.replaceGuest(end);
   const { to } = masqueraded;
-  await using outside = udpSocket(lab.station(to).namespace, 0, to.address);
+  // A node with a prefix has the flow in IPv6.
+  const [address, any] = lab.situation.ipv6 ? [inIpv6(to.address), "::"] : [to.address, undefined];
+  await using outside = udpSocket(lab.station(to).namespace, 0, address);
   await once(outside, "listening");
   let flow: { port: number; address: string } | undefined;
   outside.on("message", (_, peer) => (flow = peer));
   const stream = (): void => flow && outside.send("stream", flow.port, flow.address);
   {
-    await using old = udpSocket(lab.station(end).namespace, FLOW_PORT);
+    await using old = udpSocket(lab.station(end).namespace, FLOW_PORT, any);
     let answered = false;
     old.on("message", () => (answered = true));
     const exchange = (): boolean => {
-      old.send("open", outside.address().port, to.address);
+      old.send("open", outside.address().port, address);
       stream();
       return answered;
     };
@@ -82,7 +92,7 @@ async function reuse(lab: Lab, end: End): Promise<void> {
   const streaming = setInterval(stream, 100);
   using _stop = { [Symbol.dispose]: () => clearInterval(streaming) };
   await lab.replaceGuest(end);
-  await using holder = udpSocket(lab.station(end).namespace, FLOW_PORT);
+  await using holder = udpSocket(lab.station(end).namespace, FLOW_PORT, any);
   let received = 0;
   holder.on("message", () => (received += 1));
   await delay(500);

@@ -12,6 +12,7 @@ import { enterNamespace } from "#test/kit/fresh-namespace.ts";
 import { type NetworkNamespace, namespaces } from "#test/kit/namespaces.ts";
 import type { Node } from "#test/kit/node.ts";
 import { GUEST_CONFLIST } from "#test/kit/serving-node.ts";
+import { ipv6OfVm } from "./ipv6.ts";
 import { type Station, openStation } from "./probes.ts";
 import {
   BRIDGE,
@@ -55,7 +56,7 @@ let reserving = Promise.resolve();
 export async function startGuest(
   node: Node,
   end: End,
-  { mac, hostPorts }: { mac: string | undefined; hostPorts: boolean },
+  { mac, hostPorts, ipv6 = false }: { mac: string | undefined; hostPorts: boolean; ipv6?: boolean },
 ): Promise<Guest> {
   await using undo = new AsyncDisposableStack();
   const { guest } = undo.use(await namespaces("guest"));
@@ -73,6 +74,7 @@ export async function startGuest(
   const result = end.kind === "tap" ? undefined : await addPod(node, pod);
   if (mac !== undefined) await shell(guest, `ip link set eth0 address ${mac}`);
   if (end.kind !== "pod") await configureVm(undo, node, guest, end, id);
+  if (end.kind !== "pod" && ipv6) await shell(guest, ipv6OfVm(end));
   // The short ARP timers only shorten the wait after a changed setting.
   const link = await shell(
     guest,
@@ -82,11 +84,11 @@ export async function startGuest(
     cat /sys/class/net/eth0/mtu /sys/class/net/eth0/address`,
   );
   const [mtu, ownMac = ""] = link.split("\n");
-  const addresses = await guest.addresses("eth0");
+  const addresses = (await guest.addresses("eth0")).filter((one) => !one.includes(":"));
   const floating = end.further?.kind === "floating" ? [`${end.further.address}/32`] : [];
   if (addresses.join() !== [`${end.address}/24`, ...floating].join())
     throw new Error(`the ${end.name} asked for ${end.address} and has ${addresses.join()}`);
-  const station = undo.use(await openStation(end, guest, Number(mtu)));
+  const station = undo.use(await openStation(end, guest, Number(mtu), ipv6));
   const kept = undo.move();
   return {
     station,

@@ -26,6 +26,8 @@ export type Host = {
   readonly mtu?: number;
   readonly bridgeNetfilter?: true;
   readonly lacks?: "nftables" | "bridge family";
+  /** The host blocks IPv6 as a whole, so its node never has a prefix. */
+  readonly ipv4Only?: true;
   /** The default route leads through a second interface, vpn0, and FORWARD's policy is DROP. */
   readonly vpn?: true;
   /** The host refuses connections to the node, except on the open port. The pattern matches the cause. */
@@ -156,11 +158,12 @@ async function withoutNftables(folder: string): Promise<void> {
   const nft = "netlink: Error: cache initialization failed: Invalid argument";
   await standIn(folder, "nft", `echo "${nft}" >&2; exit 1`);
   const legacy = await pathOf("iptables-legacy");
-  for (const verb of ["", "-save", "-restore"]) {
-    const message = `iptables-nft${verb} v1.8.9 (nf_tables): Could not fetch rule set generation id: Invalid argument`;
-    await standIn(folder, `iptables-nft${verb}`, `echo "${message}" >&2; exit 4`);
-    await symlink(legacy, join(folder, "path", `iptables${verb}`));
-  }
+  for (const program of ["iptables", "ip6tables"])
+    for (const verb of ["", "-save", "-restore"]) {
+      const message = `${program}-nft${verb} v1.8.9 (nf_tables): Could not fetch rule set generation id: Invalid argument`;
+      await standIn(folder, `${program}-nft${verb}`, `echo "${message}" >&2; exit 4`);
+      await symlink(legacy, join(folder, "path", `${program}${verb}`));
+    }
 }
 
 /** Such a kernel refuses every transaction that names the bridge family. */
@@ -188,7 +191,7 @@ export const HOSTS: readonly Host[] = [
   { name: "a plain host" },
   { name: "br_netfilter", ...KUBERNETES },
   { name: "Docker", bridgeNetfilter: true, rules: DOCKER },
-  { name: "ufw", install: installUfw, rules: UFW, closesNode: /ufw|chain INPUT/ },
+  { name: "ufw", ipv4Only: true, install: installUfw, rules: UFW, closesNode: /ufw|chain INPUT/ },
   {
     name: "the operator's DROP",
     operatorDrops: /192\.0\.2\.1\b.*(DROP|drop)/,

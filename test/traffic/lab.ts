@@ -5,31 +5,27 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type BrokerProcess, askSocket, startBroker } from "#test/kit/broker-process.ts";
 import { type NetworkNamespace, namespaces } from "#test/kit/namespaces.ts";
-import { NODE_IP, type Node, joinUplink, layOutNode } from "#test/kit/node.ts";
+import { type Node, layOutNode } from "#test/kit/node.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
-import { type Guest, realPackets, shell, startGuest } from "./guests.ts";
-import { DNAT_RULES, type Host } from "./hosts.ts";
+import { type Guest, shell, startGuest } from "./guests.ts";
+import { DNAT_RULES } from "./hosts.ts";
+import { IPV6_PREFIX, inIpv6, ipv6Rules } from "./ipv6.ts";
 import type { Situation } from "./model.ts";
-import { type Station, openStation } from "./probes.ts";
+import type { Station } from "./probes.ts";
 import {
   type End,
   GUESTS,
   METADATA,
-  NODE,
-  NODE_AS_GATEWAY,
   OPEN_PORT,
-  REMOTE,
-  ROUTER,
   ROUTER_VM,
   SUBNET,
   type Settings,
-  VPN_IP,
   isVm,
   rangeOf,
 } from "./table.ts";
+import { wire } from "./wire.ts";
 
-const VPN_MTU = 1420;
-const SHOW_RULES = "ip rule; ip route; iptables-save -c; nft list ruleset";
+const SHOW_RULES = "ip rule; ip route; ip -6 route; iptables-save -c; nft list ruleset";
 
 /** Everything of one boot. The node's folder outlasts it. */
 type Boot = {
@@ -73,13 +69,23 @@ export class Lab implements AsyncDisposable {
     return this.node.namespace.exec(["sh", "-ec", script], { env: this.node.env });
   }
 
+  /** Runs a script of iptables commands, and with a prefix also its IPv6 form. */
+  runForFamilies(script: string): Promise<string> {
+    return this.run(this.situation.ipv6 ? `${script}\n${ipv6Rules(script)}` : script);
+  }
+
+  /** An address or range in each family of the node. */
+  #inFamilies(text: string): string[] {
+    return this.situation.ipv6 ? [text, inIpv6(text)] : [text];
+  }
+
   /** Ends the previous boot, and starts a node that has only its links. */
   async powerOn(): Promise<void> {
     await this[Symbol.asyncDispose]();
     const { folder, situation } = this;
     await using undo = new AsyncDisposableStack();
     const net = undo.use(await namespaces("node", "router", "remote"));
-    const stations = await wire(net, situation.host);
+    const stations = await wire(net, situation);
     for (const station of stations.values()) undo.use(station);
     this.#boots += 1;
     const bootId = join(folder, "boot_id");
@@ -103,7 +109,10 @@ export class Lab implements AsyncDisposable {
     await this.node.cocoonNet(
       ...`adopt --platform local --node-name traffic --subnet ${SUBNET} --pool-size 100`.split(" "),
       "--manage-iptables",
-      ...(settings.dropTo ? ["--drop-cidr", rangeOf(settings.dropTo)] : []),
+      ...(settings.dropTo
+        ? this.#inFamilies(rangeOf(settings.dropTo)).map((range) => `--drop-cidr=${range}`)
+        : []),
+      ...(this.situation.ipv6 ? ["--ipv6-prefix", IPV6_PREFIX] : []),
       ...(settings.dropInternalAccess ? ["--drop-internal-access"] : []),
     );
   }
@@ -113,7 +122,7 @@ export class Lab implements AsyncDisposable {
   }
 
   async addHostRules(): Promise<void> {
-    await this.run(DNAT_RULES + (this.situation.host.rules ?? ""));
+    await this.runForFamilies(DNAT_RULES + (this.situation.host.rules ?? ""));
   }
 
   async startBroker(): Promise<void> {
@@ -125,7 +134,13 @@ export class Lab implements AsyncDisposable {
   async startGuests(ends: readonly End[] = GUESTS, hostPorts = true): Promise<void> {
     const { undo, node, guests } = present(this.#boot, "the node");
     const start = async (end: End): Promise<void> => {
-      const guest = undo.use(await startGuest(node, end, { mac: this.#macs.get(end), hostPorts }));
+      const guest = undo.use(
+        await startGuest(node, end, {
+          mac: this.#macs.get(end),
+          hostPorts,
+          ipv6: this.situation.ipv6,
+        }),
+      );
       guests.set(end, guest);
       if (isVm(end)) this.#macs.set(end, guest.mac);
     };
@@ -178,7 +193,7 @@ export class Lab implements AsyncDisposable {
     const file = join(this.node.paths.state, "pool.json");
     const pool = {
       ...JSON.parse(await readFile(file, "utf8")),
-      dropCIDRs: settings.dropTo ? [rangeOf(settings.dropTo)] : [],
+      dropCIDRs: settings.dropTo ? this.#inFamilies(rangeOf(settings.dropTo)) : [],
       dropInternalAccess: settings.dropInternalAccess ?? false,
     };
     await writeFile(`${file}.new`, JSON.stringify(pool));
@@ -195,8 +210,11 @@ export class Lab implements AsyncDisposable {
       "guest-mac-check": settings.macCheck ?? (before.macCheck === undefined ? undefined : true),
       "drop-node-access": settings.dropNodeAccess,
       "allow-node-port": settings.dropNodeAccess && [`tcp/${OPEN_PORT}`, `udp/${OPEN_PORT}`],
-      "metadata-address": settings.blockMetadata ? [METADATA.address] : before.blockMetadata && [],
-      "no-masquerade-cidr": settings.noMasqueradeTo && [rangeOf(settings.noMasqueradeTo)],
+      "metadata-address": settings.blockMetadata
+        ? this.#inFamilies(METADATA.address)
+        : before.blockMetadata && [],
+      "no-masquerade-cidr":
+        settings.noMasqueradeTo && this.#inFamilies(rangeOf(settings.noMasqueradeTo)),
     };
     await writeFile(join(this.folder, "config.yaml"), JSON.stringify(config));
   }
@@ -229,54 +247,4 @@ function onHost(
     attempt: wrap((...call) => namespace.attempt(...call)),
     spawn: wrap((...call) => namespace.spawn(...call)),
   };
-}
-
-/** The remote host is behind the router, or at the other end of the node's VPN. */
-async function wire(
-  { node, router, remote }: Record<"node" | "router" | "remote", NetworkNamespace>,
-  { mtu = 1500, vpn, bridgeNetfilter }: Host,
-): Promise<Map<End, Station>> {
-  await joinUplink(node, router, mtu);
-  await shell(
-    node,
-    `${realPackets("eth0")}
-    ip route add ${METADATA.address} via ${ROUTER.address}
-    sysctl -qw net.bridge.bridge-nf-call-iptables=${bridgeNetfilter ? 1 : 0}`,
-  );
-  await shell(
-    router,
-    `${realPackets("router0")}
-    sysctl -qw net.ipv4.ip_forward=1 net.ipv4.conf.all.send_redirects=0 net.ipv4.conf.router0.send_redirects=0
-    ip address add ${METADATA.address}/32 dev lo
-    ip route add ${SUBNET} via ${NODE_IP}
-    ip route add 10.77.0.0/16 via ${NODE_IP}`,
-  );
-  const [near, link, nearIp, farIp, farMtu] = vpn
-    ? ([node, "vpn0", VPN_IP, "100.64.0.1", VPN_MTU] as const)
-    : ([router, "wan0", "198.51.100.2", "198.51.100.1", mtu] as const);
-  await shell(
-    near,
-    `ip link add ${link} mtu ${farMtu} type veth peer name eth0 mtu ${farMtu} netns ${remote.name}
-    ip address add ${nearIp}/24 dev ${link}
-    ip link set ${link} up
-    ${vpn ? "" : `ip route add ${REMOTE.address} via ${farIp}`}`,
-  );
-  await shell(
-    remote,
-    `${realPackets("eth0")} up
-    ip address add ${farIp}/24 dev eth0
-    ip address add ${REMOTE.address}/32 dev lo
-    ip route add default via ${nearIp} src ${REMOTE.address}`,
-  );
-  // The gateway's address does not exist before the broker starts.
-  await shell(node, "sysctl -qw net.ipv4.ip_nonlocal_bind=1");
-  const stations = new Map([
-    [NODE, await openStation(NODE, node, mtu)],
-    [NODE_AS_GATEWAY, await openStation(NODE_AS_GATEWAY, node, mtu)],
-    [ROUTER, await openStation(ROUTER, router, mtu)],
-    [METADATA, await openStation(METADATA, router, mtu)],
-    [REMOTE, await openStation(REMOTE, remote, mtu)],
-  ]);
-  await shell(node, "sysctl -qw net.ipv4.ip_nonlocal_bind=0");
-  return stations;
 }

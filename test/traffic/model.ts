@@ -21,6 +21,8 @@ import {
 export type Situation = {
   readonly host: Host;
   readonly settings: Settings;
+  /** The node has an IPv6 prefix, and the host has its links and rules in both families. */
+  readonly ipv6: boolean;
   /** A flush has removed the rules of the portmap plugin. */
   readonly portmapLost?: boolean;
 };
@@ -38,7 +40,7 @@ export type Expectation = {
 };
 
 export function expectationOf(path: Path, situation: Situation): Expectation {
-  const { from, to, way, protocol } = path;
+  const { from, to, way, protocol, family } = path;
   const { host, settings } = situation;
   const betweenVms = isVm(from) && isVm(to);
   const translated = way === "Service" || way === "forwarded port";
@@ -60,12 +62,16 @@ export function expectationOf(path: Path, situation: Situation): Expectation {
   const withPrefix =
     way === "source prefix" || (way === "further address" && to.further?.kind === "prefix");
   // The bridge carries these frames itself. The node's firewall sees them only with br_netfilter.
-  const bridged = onBridge && !translated && !isolated;
+  // Guests send all IPv6 unicast through the node.
+  const staysOnBridge = onBridge && !isolated && (family === 4 || way === "broadcast");
+  const bridged = staysOnBridge && !translated;
   const filtered = !bridged || host.bridgeNetfilter === true;
 
   // Our guards and drops. No rule of the host overrides them.
   if (way === "unleased source" && settings.macCheck !== false) return guarded(noBridgeFamily);
   if (way === "broadcast" && isolated) return { outcome: "dropped" };
+  // Without nftables the node's redirects reach the guests, and `status` says so.
+  if (family === 6 && onBridge && noNftables) return {};
   // The manual promises direct traffic only with the bridge family, and under strict isolation only between VMs' own addresses.
   if (spared && noBridgeFamily && settings.isolation !== false) return {};
   if (spared && settings.isolation === "strict" && (translated || withPrefix)) return {};
@@ -99,8 +105,7 @@ export function expectationOf(path: Path, situation: Situation): Expectation {
   if (translated && betweenVms && noBridgeFamily && (from === to || settings.isolation !== false))
     return { outcome: passes, unless: noBridgeFamily };
   // A reply that stays on the bridge is translated back only with br_netfilter.
-  const replyBridged = onBridge && !isolated;
-  if (translated && replyBridged && passes === `from ${from.address}` && !host.bridgeNetfilter)
+  if (translated && staysOnBridge && passes === `from ${from.address}` && !host.bridgeNetfilter)
     return { outcome: passes, unless: /br_netfilter|bridge-nf-call-iptables/ };
   return { outcome: passes };
 }

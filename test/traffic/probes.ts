@@ -5,12 +5,13 @@ import { once } from "node:events";
 import { type Socket, connect, createServer } from "node:net";
 import { enterNamespace } from "#test/kit/fresh-namespace.ts";
 import type { NetworkNamespace } from "#test/kit/namespaces.ts";
+import { inIpv4, inIpv6 } from "./ipv6.ts";
 import type { Outcome } from "./model.ts";
 import { type End, OPEN_PORT, PORT, type Path, isGuest } from "./table.ts";
 
 /** Two full packets at the largest MTU, in each direction. */
 const STREAM_BYTES = 18_000;
-const UDP_HEADERS = 28;
+const UDP_HEADERS = { 4: 28, 6: 48 };
 /** The first datagram may only discover the path's MTU. */
 const RESEND_MS = 250;
 
@@ -38,7 +39,12 @@ function inside<T>(namespace: NetworkNamespace, open: () => T): T {
 const ignore = (): void => undefined;
 
 export function udpSocket(namespace: NetworkNamespace, port = 0, address = "0.0.0.0") {
-  const socket = createSocket({ type: "udp4", recvBufferSize: 1 << 20 });
+  const ipv6Only = address.includes(":");
+  const socket = createSocket({
+    type: ipv6Only ? "udp6" : "udp4",
+    ipv6Only,
+    recvBufferSize: 1 << 20,
+  });
   return inside(namespace, () => socket.bind(port, address));
 }
 
@@ -47,15 +53,19 @@ export async function openStation(
   end: End,
   namespace: NetworkNamespace,
   mtu: number,
+  ipv6 = false,
 ): Promise<Station> {
   const heard = new Set<string>();
   const connections = new Set<Socket>();
   // Only a socket without an address hears broadcasts.
-  const address = isGuest(end) ? "0.0.0.0" : end.address;
-  const sockets = (end.ports ?? [PORT, OPEN_PORT]).flatMap((port) => {
+  const addresses = isGuest(end) ? ["0.0.0.0", "::"] : [end.address, inIpv6(end.address)];
+  const places = addresses
+    .slice(0, ipv6 ? 2 : 1)
+    .flatMap((address) => (end.ports ?? [PORT, OPEN_PORT]).map((port) => ({ address, port })));
+  const sockets = places.flatMap(({ address, port }) => {
     const udp = udpSocket(namespace, port, address).on("message", (request, peer) => {
       heard.add(request.toString("latin1").trimEnd());
-      const answer = `${end.name}:${peer.address}`.padEnd(request.length);
+      const answer = `${end.name}=${peer.address}`.padEnd(request.length);
       udp.send(answer, peer.port, peer.address, ignore);
     });
     const tcp = createServer((peer) => {
@@ -64,10 +74,13 @@ export async function openStation(
       peer.on("data", ({ length }) => {
         received += length;
         if (received === STREAM_BYTES)
-          peer.write(`${end.name}:${peer.remoteAddress}`.padEnd(STREAM_BYTES));
+          peer.write(`${end.name}=${peer.remoteAddress}`.padEnd(STREAM_BYTES));
       });
     });
-    return [udp, inside(namespace, () => tcp.listen(port, address))];
+    return [
+      udp,
+      inside(namespace, () => tcp.listen({ port, host: address, ipv6Only: address === "::" })),
+    ];
   });
   await Promise.all(sockets.map((socket) => once(socket, "listening")));
   return {
@@ -89,13 +102,25 @@ export type Probe = {
 
 let probes = 0;
 
+function onWire(path: Path): Path {
+  const { family, way, from, address, source } = path;
+  if (family === 4) return path;
+  if (way === "broadcast") return { ...path, address: "ff02::1", source: inIpv6(from.address) };
+  return { ...path, address: inIpv6(address), ...(source && { source: inIpv6(source) }) };
+}
+
 export function startProbe(path: Path, from: Station, to: Station): Probe {
   let outcome: Outcome | undefined;
   const hear = (answer: string): void => {
-    const [name, source] = answer.trimEnd().split(":");
-    if (name === path.to.name) outcome = `from ${source}`;
+    const [name, source = ""] = answer.trimEnd().split("=");
+    if (name === path.to.name) outcome = `from ${path.family === 4 ? source : inIpv4(source)}`;
   };
-  const close = (path.protocol === "tcp" ? sendStream : sendDatagrams)(path, from, to, hear);
+  const close = (path.protocol === "tcp" ? sendStream : sendDatagrams)(
+    onWire(path),
+    from,
+    to,
+    hear,
+  );
   return {
     isAnswered: () => outcome !== undefined,
     end() {
@@ -128,11 +153,15 @@ const sendStream: Send = ({ address, port, source }, from, _, hear) => {
   };
 };
 
-const sendDatagrams: Send = ({ address, port, source, way }, from, to, hear) => {
+const sendDatagrams: Send = ({ address, port, source, way, family }, from, to, hear) => {
   const id = String((probes += 1));
-  const request = id.padEnd(Math.min(from.mtu, to.mtu) - UDP_HEADERS);
+  const request = id.padEnd(Math.min(from.mtu, to.mtu) - UDP_HEADERS[family]);
   // A port of its own keeps the probe out of an earlier probe's conntrack entry.
-  const socket = udpSocket(from.namespace, 10_000 + (probes % 20_000), source);
+  const socket = udpSocket(
+    from.namespace,
+    10_000 + (probes % 20_000),
+    source ?? (family === 6 ? "::" : undefined),
+  );
   const send = (): void => socket.send(request, port, address, ignore);
   const resend = setInterval(send, RESEND_MS);
   socket.on("listening", () => {

@@ -82,7 +82,11 @@ export async function expectDoctorAgrees(
     said[key] = rows.find((row) => row.from === from && row.to === to)?.result;
     found[key] = verdictOf(
       results.filter(
-        ({ path }) => path.way === "direct" && path.from === parts[from] && path.to === parts[to],
+        ({ path }) =>
+          path.family === 4 &&
+          path.way === "direct" &&
+          path.from === parts[from] &&
+          path.to === parts[to],
       ),
     );
   }

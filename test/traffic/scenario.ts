@@ -1,4 +1,4 @@
-// One row of the traffic table: a host, our settings and an event. Every path is sent before and after the event.
+// One row of the traffic table: a host, our settings, an event and the address families. Every path is sent before and after the event.
 
 import { readFileSync } from "node:fs";
 import { expect } from "vitest";
@@ -19,11 +19,20 @@ export type Scenario = {
   readonly event: Event;
   /** The host adds its rules while the broker runs. */
   readonly late: boolean;
+  /** The node has an IPv6 prefix, and every path is sent in both families. */
+  readonly ipv6: boolean;
 };
 
-function scenario(host: Host, settings: Settings, event: Event, late: boolean): Scenario {
-  const name = `${host.name}${late ? " (late)" : ""}; ${settings.name}; ${event.name}`;
-  return { name, host, settings, event, late };
+function scenario(
+  host: Host,
+  settings: Settings,
+  event: Event,
+  late: boolean,
+  wantsIpv6: boolean,
+): Scenario {
+  const ipv6 = wantsIpv6 && host.ipv4Only !== true;
+  const name = `${host.name}${late ? " (late)" : ""}; ${settings.name}; ${event.name}${ipv6 ? "; dual stack" : ""}`;
+  return { name, host, settings, event, late, ipv6 };
 }
 
 const cyclic = <T>(values: readonly T[], index: number): T => values[index % values.length] as T;
@@ -35,7 +44,13 @@ export function everyPair(seed: number): Scenario[] {
   return hosts.flatMap((host, row) =>
     Array.from({ length: width }, (_, column) => {
       const late = (row + Math.floor(column / 2)) % 2 === 1;
-      return scenario(host, cyclic(settings, column), cyclic(events, row + column), late);
+      return scenario(
+        host,
+        cyclic(settings, column),
+        cyclic(events, row + column),
+        late,
+        (Math.floor(row / 2) + Math.floor(column / 3)) % 2 === 1,
+      );
     }),
   );
 }
@@ -45,7 +60,13 @@ export function everyValue(seed: number): Scenario[] {
   const [hosts, settings, events] = shuffledValues(seed);
   return hosts.map((host, row) => {
     const lap = Math.floor(row / events.length);
-    return scenario(host, cyclic(settings, row), cyclic(events, row + lap), row % 3 === 0);
+    return scenario(
+      host,
+      cyclic(settings, row),
+      cyclic(events, row + lap),
+      row % 3 === 0,
+      row % 4 === 1,
+    );
   });
 }
 
@@ -59,9 +80,9 @@ function shuffledValues(seed: number) {
   return [shuffled(HOSTS), shuffled(SETTINGS), shuffled(EVENTS)] as const;
 }
 
-export async function runScenario({ host, settings, event, late }: Scenario): Promise<void> {
+export async function runScenario({ host, settings, event, late, ipv6 }: Scenario): Promise<void> {
   await using folder = await temporaryFolder();
-  await using lab = new Lab(folder.path, { host, settings });
+  await using lab = new Lab(folder.path, { host, settings, ipv6 });
   const addHost = async (): Promise<void> => {
     await lab.addHostRoutes();
     await lab.addHostRules();
@@ -78,19 +99,23 @@ export async function runScenario({ host, settings, event, late }: Scenario): Pr
     const results = await compare(lab, `After ${event.name}`, event.needsRepair);
     await expectCausesNamed(lab, results);
     await expectDoctorAgrees(lab, results);
-    for (const end of GUESTS)
-      expect(redirectsAt(lab, end), `ICMP redirects at the ${end.name}`).toBe(0);
+    for (const end of GUESTS) {
+      const [inIpv4, inIpv6] = redirectsAt(lab, end);
+      expect(inIpv4, `ICMP redirects at the ${end.name}`).toBe(0);
+      if (host.lacks !== "nftables") expect(inIpv6, `ICMPv6 redirects at the ${end.name}`).toBe(0);
+    }
   } catch (error) {
     if (process.env["TRAFFIC_DEBUG"]) console.log(await lab.describe());
     throw error;
   }
 }
 
-function redirectsAt(lab: Lab, end: End): number {
+function redirectsAt(lab: Lab, end: End): number[] {
   using _inside = enterNamespace(lab.station(end).namespace.path);
   const [names = [], counts = []] = readFileSync("/proc/thread-self/net/snmp", "utf8")
     .split("\n")
     .filter((line) => line.startsWith("Icmp:"))
     .map((line) => line.split(" "));
-  return Number(counts[names.indexOf("InRedirects")]);
+  const ipv6 = /Icmp6InRedirects\s+(\d+)/.exec(readFileSync("/proc/thread-self/net/snmp6", "utf8"));
+  return [counts[names.indexOf("InRedirects")], ipv6?.[1]].map(Number);
 }

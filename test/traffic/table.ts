@@ -167,6 +167,8 @@ export type Path = Destination & {
   readonly to: End;
   readonly way: keyof typeof WAYS;
   readonly protocol: Protocol;
+  /** In IPv6, ipv6.ts translates the addresses, and a broadcast is a multicast to all nodes. */
+  readonly family: 4 | 6;
 };
 
 export const PATHS: readonly Path[] = ENDS.filter(({ sends }) => sends).flatMap((from) =>
@@ -178,10 +180,19 @@ export const PATHS: readonly Path[] = ENDS.filter(({ sends }) => sends).flatMap(
         to,
         way,
         protocol,
+        family: 4 as const,
       })),
     ),
   ),
 );
+
+/** `dhcp.routes` has no IPv6 form. */
+export const DUAL_STACK_PATHS: readonly Path[] = [
+  ...PATHS,
+  ...PATHS.filter(({ way, to }) => way !== "further address" || to.further?.kind !== "routed").map(
+    (path) => ({ ...path, family: 6 as const }),
+  ),
+];
 
 export type Settings = {
   readonly name: string;

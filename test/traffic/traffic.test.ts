@@ -18,7 +18,14 @@ test.concurrent.for(everyValue(seed).map((one) => [one.name, one] as const))("%s
 );
 
 test("the selections cover every value and every pair", () => {
-  const sizes = { host: HOSTS.length, settings: SETTINGS.length, event: EVENTS.length, late: 2 };
+  const sizes = {
+    host: HOSTS.length,
+    settings: SETTINGS.length,
+    event: EVENTS.length,
+    late: 2,
+    ipv6: 2,
+  };
+  const ipv4Only = HOSTS.filter((host) => host.ipv4Only).length;
   const keys = Object.keys(sizes) as (keyof typeof sizes)[];
   const count = (scenarios: Scenario[], ...some: typeof keys): number =>
     new Set(scenarios.map((one) => JSON.stringify(some.map((key) => one[key])))).size;
@@ -26,7 +33,7 @@ test("the selections cover every value and every pair", () => {
     expect(count(everyValue(seed), one), one).toBe(sizes[one]);
     for (const other of keys.filter((key) => key !== one))
       expect(count(everyPair(seed), one, other), `${one}, ${other}`).toBe(
-        sizes[one] * sizes[other],
+        sizes[one] * sizes[other] - ([one, other].toSorted().join() === "host,ipv6" ? ipv4Only : 0),
       );
   }
 });
