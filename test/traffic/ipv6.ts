@@ -43,7 +43,7 @@ export function ipv6OfVm(end: End): string {
   const link = { floating: "eth0", interface: "eth1", prefix: "lo", routed: "lo" };
   return inIpv6(`ip address add ${address}/32 dev eth0 nodad
     ip -6 route replace default via fe80::1 dev eth0 metric 1
-    ip address add ${unleasedOf(end)}/32 dev lo preferred_lft 0
+    ip address add ${unleasedOf(end)}/32 dev eth0 nodad preferred_lft 0
     ${further ? `ip address add ${further.address}/32 dev ${link[further.kind]} nodad preferred_lft 0` : ""}`);
 }
 
