@@ -178,8 +178,8 @@ export function addressSteps(options: AddressStepOptions) {
       await leasing.submit("REQUEST", (state, moment) => decideSupersede(state, mac, ip, moment));
     // The lease has its route and its guards, so the VM need not wait for the rest of the node's set-up.
     if (isLeased && isNew) ports.arrived(mac, ip, home.gateway);
-    if (isLeased && isNew && move.follows === mac && move.to.node !== move.from.node)
-      options.followed?.(mac);
+    const wasSeen = (move.follows ?? move.wakesAs) === mac && move.to.node !== move.from.node;
+    if (isLeased && isNew && wasSeen) options.followed?.(mac);
     if (reservedFor !== undefined)
       await leasing.submit("RESERVE", (state) => decideTakeReservation(state, ip, reservedFor));
     const missing = await takeVm(options, ip, move);
