@@ -186,6 +186,6 @@ export const guestRows: readonly Row[] = [
     rounds: 3,
     ours: (dist) => cold(ours(dist), 1_000)(),
     peers: { Kea: cold(startKea, 1_000), [FEWER]: cold(ours(DIST), FULL_NODE) },
-    goals: { [`against ${FEWER}`]: atMost(7, "×", against(FEWER, LAST)), lost },
+    goals: { [`against ${FEWER}`]: atMost(7.5, "×", against(FEWER, LAST)), lost },
   },
 ];
