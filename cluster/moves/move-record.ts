@@ -17,6 +17,7 @@ const leaseSchema = z.object({
   mac: z.optional(mac),
   sticky: z.optional(z.string()),
   vmID: z.optional(z.string()),
+  hasTwin: z.optional(z.boolean()),
   /** A Cocoon VM's interface. Its lease has no end; an earlier release keeps the address free for it until then. */
   attached: z.optional(attachedSchema),
   /** RFC 3339. */

@@ -9,6 +9,7 @@ import {
   type ContainerOwner,
   type GuestLease,
   type Lease,
+  dhcp6End,
   isOfContainer,
 } from "#core/ledger/lease.ts";
 import { deleteLease, putReservation, reservationKey } from "#core/ledger/record.ts";
@@ -30,11 +31,18 @@ export interface Holder {
   readonly attached?: Attached | undefined;
   readonly sticky?: string | undefined;
   readonly vmID?: string | undefined;
+  /** The VM has the address's IPv6 twin by DHCPv6. */
+  readonly hasTwin?: boolean | undefined;
   readonly until: Millis;
 }
 
 /** No call of this node is older, so a DEL here always ends the lease. */
 const ELSEWHERE: Stamp = { bootId: "of another node", boottime: "0" };
+
+/** A moved twin lasts as long as its lease, which is never shorter than the lifetime that DHCPv6 gave. */
+const twinFor = (duration: Millis): Pick<Lease, "dhcp6"> => ({
+  dhcp6: { duration, isAlone: false },
+});
 
 /**
  * Ends what the holder has here: nobody gets the address on this node until it is out of the pool. The record keeps who it was and for
@@ -67,6 +75,7 @@ export function decideHandOver(
     ...(owner === undefined ? {} : { owner }),
     ...(mac === undefined ? {} : { mac }),
     ...(sticky === undefined ? {} : { sticky }),
+    ...(dhcp6End(lease) > now && twinFor(until - now)),
   });
   // The pool may have grown over a static host's address. Its reservation must not serve it once it has left.
   const reservation = ledger.reservations.at(ip);
@@ -85,7 +94,8 @@ export function holderOf(lease: Lease | undefined): Holder | undefined {
   if (lease?.until === undefined) return undefined;
   const { owner, sticky, until } = lease;
   const kept = { until, ...(sticky && { sticky }) };
-  if (owner?.kind === "guest") return { ...kept, mac: owner.mac };
+  if (owner?.kind === "guest")
+    return { ...kept, mac: owner.mac, ...(lease.dhcp6 && { hasTwin: true }) };
   if (owner?.kind !== "container") return sticky === undefined ? undefined : kept;
   const { network, containerId, ifname } = owner;
   const netns = `/var/run/netns/cocoon-${containerId}`;
@@ -99,7 +109,7 @@ export function holderOf(lease: Lease | undefined): Holder | undefined {
 export function decideTakeOver(
   ledger: Ledger,
   pool: Pool,
-  { ip, mac, attached, sticky, vmID, until }: Holder & { readonly ip: Ip },
+  { ip, mac, attached, sticky, vmID, hasTwin, until }: Holder & { readonly ip: Ip },
   { now, bootId }: DecisionTime,
 ): Decision<void> {
   const before = ledger.lease(ip)?.state;
@@ -125,7 +135,8 @@ export function decideTakeOver(
     return draft.decision(undefined);
   } else {
     const guest = vmID === undefined ? {} : { guest: { vmID } };
-    lease = { ...held, ...guest, owner: { kind: "guest", mac }, mac, until };
+    const twin = hasTwin === true && twinFor(until - now);
+    lease = { ...held, ...guest, ...twin, owner: { kind: "guest", mac }, mac, until };
   }
   draft.put(lease);
   if (pool.routed) draft.route(ip, lease.mac);
