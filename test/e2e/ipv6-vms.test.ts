@@ -171,7 +171,13 @@ test("doctor --traffic tests both families, and names the rule that drops IPv6",
   const rule = expect.stringMatching(/to gateway over IPv6: .*table ip6 host, chain in/);
   expect((await overIpv6()).others).toEqual([rule, rule]);
   expect((await overIpv6("db")).others).toEqual([rule]);
-  await sh(node, "nft delete table ip6 host");
+  await sh(node, "nft delete table ip6 host; ip -6 route add default via fd00:1::1");
+  expect(await overIpv6("db")).toEqual({ count: 3, others: [] });
+  await sh(node, "ip6tables -t mangle -I FORWARD -o eth0 -j DROP");
+  expect((await overIpv6("db")).others).toEqual([
+    expect.stringMatching(/to outside over IPv6: .*table (ip6 )?mangle, chain FORWARD/),
+  ]);
+  await sh(node, "ip6tables -t mangle -D FORWARD -o eth0 -j DROP; ip -6 route del default");
 });
 
 test("after a restart, a DHCPv4 RELEASE still leaves the twin to its VM", async () => {

@@ -4,7 +4,7 @@ import { randomInt } from "node:crypto";
 import { OUTSIDE } from "#broker/firewall/paths.ts";
 import { lookUpRoute, untracked } from "#broker/linux/host-settings.ts";
 import type { LinkFacts } from "#broker/linux/link-facts.ts";
-import { type Ip, macFromBytes, parseMac } from "#core/address/address.ts";
+import { type Ip, ip, macFromBytes, parseMac } from "#core/address/address.ts";
 import { asError } from "#core/errors.ts";
 import { problemOf } from "#core/problems/table.ts";
 import { filterPath, findCause, routeOf } from "./causes.ts";
@@ -22,6 +22,8 @@ import { ANSWER_LIMIT, OWN_PORTS } from "./test-paths.ts";
 import { startTrace } from "./trace.ts";
 
 const HTTPS = 443;
+/** Reserved for documentation (RFC 9637), so no host has it. */
+const OUTSIDE_IPV6 = ip("3fff::213");
 /** Milliseconds for a packet that stays on the node. */
 const LOCAL_LIMIT = 250;
 const REMOTE_MAC = macFromBytes(Buffer.of(2, 0, 0, 0, 0, 1));
@@ -43,9 +45,12 @@ export async function checkGuest(
   guest: RunningGuest,
   network: GuestNetwork,
 ): Promise<readonly PathFinding[]> {
-  const { bridge, gateway } = network;
-  const uplink = (await lookUpRoute({ from: gateway, to: OUTSIDE, entry: "" })).exit || undefined;
-  const probes = probesOf(guest, network, uplink);
+  const { bridge, gateway, twins } = network;
+  const exitTo = async (to: Ip, from: Ip): Promise<string | undefined> =>
+    (await lookUpRoute({ from, to, entry: "" })).exit || undefined;
+  const uplink = await exitTo(OUTSIDE, gateway);
+  const ipv6Uplink = twins && (await exitTo(OUTSIDE_IPV6, twins.gateway));
+  const probes = probesOf(guest, network, uplink, ipv6Uplink);
   const entries = [guest.port.ifname, ...(uplink === undefined ? [] : [uplink])];
   await using undo = new AsyncDisposableStack();
   const open = (link: string, mac: RunningGuest["mac"]): Promise<Injector | Error> =>
@@ -57,14 +62,14 @@ export async function checkGuest(
   // The sequence number still finds a segment whose addresses NAT has changed.
   const held = [
     `ip daddr ${OUTSIDE}`,
+    `ip6 daddr ${OUTSIDE_IPV6}`,
     ...probes
       .filter(({ isHeld }) => isHeld)
       .map(({ port }) => `ip id ${port} tcp sequence ${SEQUENCE}`),
   ];
   const trace = undo.use(await startTrace({ marks: probes.flatMap(marksOf), entries, held }));
-  const isTraced = trace.families.includes("ip");
-  const injectorOf = ({ from, isHeld }: Probe): Injector | Error | undefined => {
-    if (isHeld === true && !isTraced)
+  const injectorOf = ({ from, isHeld, names }: Probe): Injector | Error | undefined => {
+    if (isHeld === true && !trace.families.includes(names.family === 6 ? "ip6" : "ip"))
       return new Error("the kernel cannot trace: that needs nft and Linux 5.12");
     return { guest: fromPort, remote: fromUplink, node: undefined }[from.kind];
   };
@@ -112,6 +117,7 @@ function probesOf(
   guest: RunningGuest,
   { bridge, gateway, target, twins }: GuestNetwork,
   uplink: string | undefined,
+  ipv6Uplink: string | undefined,
 ): readonly Probe[] {
   const ends = {
     guest: { kind: "guest", ip: guest.ip, mac: guest.mac, link: guest.port.ifname },
@@ -135,10 +141,10 @@ function probesOf(
   // IPv6 has no identification field, so an injected ping is recognised by its identifier.
   const overIpv6 = (one: Probe): readonly Probe[] => {
     if (twins === undefined) return [];
-    const twin = (end: End): End => ({
-      ...end,
-      ip: end.kind === "guest" ? twins.guest : twins.gateway,
-    });
+    const twin = (end: End): End =>
+      end.kind === "remote"
+        ? { ...end, ip: OUTSIDE_IPV6, link: ipv6Uplink }
+        : { ...end, ip: end.kind === "guest" ? twins.guest : twins.gateway };
     const name = (text: string): string => (text === guest.ip ? twins.guest : text);
     const names = { from: name(one.names.from), to: name(one.names.to), family: 6 } as const;
     return [{ ...one, names, from: twin(one.from), to: twin(one.to), isInjected: false }];
@@ -153,6 +159,7 @@ function probesOf(
       : probe("guest", "target", { protocol: "tcp", serverPort: target.port ?? 0 }),
     ...(target === undefined && uplink !== undefined ? [probe("outside", "guest", held)] : []),
     ...[probe("guest", "gateway", {}), probe("node", "guest", {})].flatMap(overIpv6),
+    ...(ipv6Uplink === undefined ? [] : overIpv6(probe("guest", "outside", { isHeld: true }))),
   ];
 }
 
@@ -176,6 +183,7 @@ async function judge(
   if (isHeld && request.isDelivered) {
     const isUntranslated =
       usesNat &&
+      names.family !== 6 &&
       probe.from.kind === "guest" &&
       request.seen.at(-1)?.headers.source === probe.from.ip;
     const fault =

@@ -118,7 +118,7 @@ export function journeyOf(
     !inside.some(({ place }) => place === "bridge prerouting");
   const hasArrived =
     flow.isHeld === true && !isReply
-      ? isLocal || hasPassed(/^ip postrouting$/)
+      ? isLocal || hasPassed(/^ip6? postrouting$/)
       : {
           guest: departure !== undefined && departure.place === to.link,
           node: isLocal,

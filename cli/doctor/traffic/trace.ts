@@ -51,7 +51,7 @@ export interface TraceOptions {
   readonly marks: readonly Mark[];
   /** Links whose netdev ingress chains are traced too. */
   readonly entries: readonly string[];
-  /** nft conditions. A packet that meets one is dropped after NAT, before it leaves the node. */
+  /** nft conditions that begin with their family. A packet that meets one is dropped after NAT, before it leaves the node. */
   readonly held?: readonly string[];
   /** Traces only a few packets between each two addresses: nft prints some forty lines for one. */
   readonly samples?: boolean;
@@ -151,8 +151,9 @@ function commandsOf(
       const starts = family === "arp" || hook === "prerouting" || hook === "output" || isAfterNat;
       const own =
         family === "ip" && hook === "output" ? [`oif 1 udp dport ${loopPort} ${MARK}`] : [];
-      const drops =
-        family === "ip" && hook === "postrouting" ? held.map((one) => `${one} drop`) : [];
+      const drops = held
+        .filter((one) => hook === "postrouting" && one.startsWith(`${family} `))
+        .map((one) => `${one} drop`);
       return [
         chain(`enter_${hook}`, hook, PRIORITIES.enter, [
           ...own,
