@@ -99,7 +99,9 @@ export async function openDhcp(
 /** Waits until the node has an IPv6 prefix. */
 function ipv6Task(host: Host, shared: SharedWithIpv4): Task {
   const { promise: hasPrefix, resolve } = Promise.withResolvers<void>();
-  const check = (): void => void (ipv6PrefixOf(host.served.recorded) && resolve());
+  function check(): void {
+    if (ipv6PrefixOf(host.served.recorded) !== undefined) resolve();
+  }
   host.served.onChange(check);
   check();
   return after(hasPrefix, {

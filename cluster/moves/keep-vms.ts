@@ -55,9 +55,10 @@ export async function findOrphans(
     const subnet =
       parsePrefix(listed?.subnet ?? "") ??
       own.find((prefix) => !isSingle(prefix) && containsIp(prefix, ip));
+    const gateway = listed?.["gateway"];
     return homeIn(
       subnet ?? prefixOf(ip, prefixLength),
-      String(listed?.["gateway"] ?? record?.gateway),
+      typeof gateway === "string" ? gateway : record?.gateway,
     );
   }
 

@@ -84,7 +84,9 @@ test("an ADD asks nothing beside pods and checked VMs, and a reservation asks th
   const vms = bridgeWith({ kind: "tun" }, () => mac(1), true);
   expect([await pods.add("a"), await vms.add("a")]).toEqual([host(2), host(2)]);
   expect([...pods.scans, ...vms.scans]).toEqual([]);
-  expect(String(await vms.reserve(host(9), mac(2)))).toContain("in use on port port");
+  expect(await vms.reserve(host(9), mac(2))).toMatchObject({
+    message: expect.stringContaining("in use on port port"),
+  });
   expect(await vms.reserve(host(9), mac(1))).toMatchObject({ ip: host(9) });
 });
 

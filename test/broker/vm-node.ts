@@ -114,7 +114,7 @@ export async function vmNode(setting: Partial<ServicesOptions> = {}) {
           .add({ ...holder, ip: wanted }, async (added) => resolve(ip(added.ip)))
           .catch(reject);
       }),
-    async pass(milliseconds: number) {
+    pass: async (milliseconds: number) => {
       now += milliseconds;
       await sweep(leasing, (one) => bridge.isPresent(one));
     },

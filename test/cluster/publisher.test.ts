@@ -65,6 +65,6 @@ test("only changed keys are written, but all of them once the store has lost a w
   const first = await publish("abc");
   expect(await publish("aBc")).toMatchObject([first[0], { value: "B" }, first[2]]);
   await cluster.put(names[1]!, "b");
-  expect(await publish("aBC")).toMatchObject([..."abc"].map((value) => ({ value })));
-  expect(await publish("aBC")).toMatchObject([..."aBC"].map((value) => ({ value })));
+  expect(await publish("aBC")).toMatchObject(["a", "b", "c"].map((value) => ({ value })));
+  expect(await publish("aBC")).toMatchObject(["a", "B", "C"].map((value) => ({ value })));
 });

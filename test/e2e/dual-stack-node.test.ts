@@ -32,13 +32,13 @@ async function machine() {
     state: node.paths.state,
     register: (...ranges: string[]) =>
       pod.setNodes([nodeOf("own", ranges, "2001:db8::11", NODE_IP), peer]),
-    async start(env?: Record<string, string>) {
+    start: async (env?: Record<string, string>) => {
       const broker = undo.use(pod.start(env));
       await expect.poll(() => broker.stderr()).toContain('"serving"');
       return broker;
     },
     /** A new pod's addresses. */
-    async add() {
+    add: async () => {
       const { stdout } = await callPlugin(node, net.uplink.path, { verb: "ADD", id: `p${++pods}` });
       return JSON.parse(stdout).ips?.map(({ address }: { address: string }) => address);
     },

@@ -96,7 +96,7 @@ test("dhcpcd and dhclient get the twin, the DNS server and the MTU", async () =>
     await shows(guest, "cat /proc/sys/net/ipv6/conf/eth0/mtu; ip -6 route", `${MTU}`);
   }
   await shows(dhcpcd, "ip -4 address", `10.94.0.${DHCPCD}/`);
-  expect((await node.leases()).map(({ ipv6 }) => ipv6).toSorted()).toEqual([
+  expect((await node.leases()).map(({ ipv6 = "" }) => ipv6).toSorted()).toEqual([
     twin(DHCPCD),
     twin(DHCLIENT),
   ]);

@@ -69,7 +69,7 @@ async function newHost() {
   return {
     host,
     sh,
-    async setUp() {
+    setUp: async () => {
       await followNext(shell, systemctl);
       expect(await sh("ls /etc/cni/net.d")).toMatch(/29-cocoon-net.*30-cocoon-dhcp/s);
       await using plugin = await open(host.path("/opt/cni/bin/cocoon-ipam"));
