@@ -45,8 +45,10 @@ export class Draft {
       return;
     }
     const time = lease.sticky === undefined ? COOLING_TIME : STICKY_TIME;
-    // A VM that takes another IPv4 address may still have the old one's twin.
-    this.#cool(lease, lease, now, Math.max(now + time, reason === "moved" ? dhcp6End(lease) : 0));
+    // A VM that takes another IPv4 address may still have the old one's twin. A full pool or a reservation would cut a cooling short.
+    const twinEnd = reason === "moved" ? dhcp6End(lease) : 0;
+    const state = twinEnd > now ? "quarantined" : "cooling";
+    this.#cool(lease, lease, now, Math.max(now + time, twinEnd), state);
     this.#unbind(lease, reason);
   }
 
@@ -56,13 +58,19 @@ export class Draft {
     this.#unbind(lease, reason);
   }
 
-  #cool({ ip, pool, sequence }: Lease, last: Lease, now: Millis, until: Millis): void {
+  #cool(
+    { ip, pool, sequence }: Lease,
+    last: Lease,
+    now: Millis,
+    until: Millis,
+    state: "cooling" | "quarantined" = "cooling",
+  ): void {
     const { owner, sticky, mac } = last;
     this.put({
       ip,
       pool,
       sequence,
-      state: "cooling",
+      state,
       since: now,
       routed: false,
       until,

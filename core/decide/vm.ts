@@ -243,10 +243,11 @@ export function decideDecline(
   const owner: GuestOwner = { kind: "guest", mac };
   const { now } = moment;
   const quarantined = BigInt(countQuarantined(ledger, pool));
-  const hasRoom = quarantined < sizeFor(pool, ipFamily(ip)) / QUARANTINE_SHARE;
+  // The VM may still have the address's twin, and a full pool would cut a cooling short.
+  const hasRoom =
+    quarantined < sizeFor(pool, ipFamily(ip)) / QUARANTINE_SHARE || dhcp6End(lease) > now;
   const rest = { ip, pool: leasePoolOf(pool, ip), mac, since: now, routed: false } as const;
   const sequence = draft.nextSequence();
-  // The VM may still have the address's twin.
   const until = Math.max(now + (hasRoom ? QUARANTINE_TIME : COOLING_TIME), dhcp6End(lease));
   if (hasRoom) {
     draft.put({ ...rest, sequence, state: "quarantined", owner, until });

@@ -167,7 +167,9 @@ test("DHCPv6 does not take a running VM to its new reservation; DHCPv4 does", as
   await reserve(1, address(5));
   expect((await rapid(1))?.addresses).toEqual({ [twin(old)]: SECONDS });
   expect(await four(1)).toBe(address(5));
-  expect(ledger.lease(old)).toMatchObject({ state: "cooling", until: START + 2 * HOUR });
+  expect(ledger.lease(old)).toMatchObject({ state: "quarantined", until: START + 2 * HOUR });
+  await reserve(2, old).catch(() => undefined);
+  expect(await four(2)).not.toBe(old);
 });
 
 test("a Renew writes only in the second half of the lifetime, and the record keeps it", async () => {
