@@ -3,6 +3,7 @@
 import { randomUUID } from "node:crypto";
 import * as z from "zod/mini";
 import type { Identity } from "#core/cluster/membership.ts";
+import type { Facts } from "#core/holdings/verdict.ts";
 import { readJsonFile, writeJsonFile } from "./json-file.ts";
 import { cloneProof, readMachine, readMachineUuid } from "./machine-file.ts";
 
@@ -45,6 +46,16 @@ const schema = z.object({
   restored: z.optional(z.boolean()),
 });
 export type MemberFile = z.infer<typeof schema>;
+
+/** Every release stores the conflict with an old session as this text and nothing else, so it is part of the format. */
+export const oldSessionText = (node: string): string =>
+  `node ${node} has a live session from another machine or an earlier boot`;
+
+/** The stored conflict with its reason code. A clone's proof has a file of its own. */
+export function conflictOf({ node = "", conflict: why }: Partial<MemberFile>): Facts["conflict"] {
+  if (why === undefined) return undefined;
+  return { code: why === oldSessionText(node) ? "old-session" : "conflict", why };
+}
 
 /**
  * The identity under this name; a new one where the file cannot be read, is a clone's, or its epoch is over. In another cluster the machine has no

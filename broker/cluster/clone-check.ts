@@ -8,11 +8,11 @@ import { type Millis, SECOND } from "#core/time.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { within } from "#io/wait.ts";
 import { cloneProof, keepMachine, machineFileBeside, readMachine } from "#state/machine-file.ts";
-import { readMember } from "#state/member-file.ts";
+import { oldSessionText, readMember } from "#state/member-file.ts";
 import type { LinkChecks } from "./link-checks.ts";
 import { singlesIn } from "#broker/moves/moved-addresses.ts";
 import { type Holdings, type OwnKeys, readOwnKeys } from "./own-keys.ts";
-import { type SelfFence, oldSessionText } from "./self-fence.ts";
+import type { SelfFence } from "./self-fence.ts";
 
 /** How long a start waits for the store: after a restart of the broker, and after a boot, when the machine may be a clone. */
 const [AFTER_RESTART, AFTER_BOOT] = [SECOND, 3 * SECOND];

@@ -7,14 +7,16 @@ import { type Prefix, formatPrefix, parsePrefix } from "#core/address/prefix.ts"
 import { SECOND, type Millis } from "#core/time.ts";
 import type { Clock } from "#core/ports.ts";
 import type { Facts } from "#core/holdings/verdict.ts";
-import { type KeptFence, type MemberFile, keepPromises, readMember } from "#state/member-file.ts";
+import {
+  type KeptFence,
+  type MemberFile,
+  conflictOf,
+  keepPromises,
+  readMember,
+} from "#state/member-file.ts";
 
 /** The kept time is behind the true one by no more than this: a broker that starts anew is early by it, never late. */
 const KEEP_EVERY = 60 * SECOND;
-
-/** member.json has only a conflict's text, so this text also marks the stored conflict with an old session. */
-export const oldSessionText = (node: string): string =>
-  `node ${node} has a live session from another machine or an earlier boot`;
 
 type Conflict = Facts["conflict"];
 
@@ -59,11 +61,8 @@ export interface SelfFence {
 
 export async function openSelfFence(options: SelfFenceOptions): Promise<SelfFence> {
   const { clock, bootId, memberFile } = options;
-  const {
-    fence: before,
-    node = "",
-    ...promised
-  }: Partial<MemberFile> = (await readMember(memberFile)) ?? {};
+  const promised: Partial<MemberFile> = (await readMember(memberFile)) ?? {};
+  const { fence: before } = promised;
   let seconds = before?.seconds ?? 0;
   // How long the machine was off, nobody knows: after a reboot the store must be heard of first.
   const known = before?.bootId === bootId ? before.certain : -Infinity;
@@ -71,12 +70,8 @@ export async function openSelfFence(options: SelfFenceOptions): Promise<SelfFenc
   let kept = before;
   let lost: Facts["lost"] =
     promised.over === undefined ? undefined : { code: "replaced", why: promised.over };
-  const { conflict: why } = promised;
   let { disputed = [] } = promised;
-  let conflict: Conflict =
-    why === undefined
-      ? undefined
-      : { code: why === oldSessionText(node) ? "old-session" : "conflict", why };
+  let conflict = conflictOf(promised);
   let doubted: readonly Prefix[] = [];
   let contested: readonly Prefix[] = [];
   let withheld: readonly Prefix[] = [];
