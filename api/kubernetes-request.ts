@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { type Readable, pipeline } from "node:stream";
 import { createGunzip } from "node:zlib";
 import { BrokerError, asError } from "#core/errors.ts";
-import { MINUTE, type Millis, SECOND } from "#core/time.ts";
+import { type Millis, MINUTE, SECOND, backoff } from "#core/time.ts";
 import { sendRequest } from "#io/http.ts";
 
 export interface KubernetesAccess {
@@ -41,9 +41,9 @@ export class ApiFailure extends BrokerError {
 export function retryDelay(failure: unknown, earlier: number): Millis {
   const wasAnswered = failure instanceof ApiFailure && failure.status !== undefined;
   const longest = wasAnswered ? LONGEST_RETRY : LONGEST_RECONNECT;
-  const backoff = Math.min(longest, FIRST_RETRY * 2 ** earlier);
+  const grown = backoff(FIRST_RETRY, longest, earlier);
   const asked = failure instanceof ApiFailure ? failure.retryAfter : 0;
-  return Math.max(asked, backoff) + Math.random() * Math.max(asked / 4, backoff);
+  return Math.max(asked, grown) + Math.random() * Math.max(asked / 4, grown);
 }
 
 /** Yields each line's value. `silence` is the longest time without a byte. `accepted` is called when the answer begins. */

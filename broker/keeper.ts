@@ -1,7 +1,7 @@
 // The one loop: a task that looks at a thing and puts it right, when something changed and every period in any case.
 
 import { type BrokerError, toBrokerError } from "#core/errors.ts";
-import { HOUR, type Millis, SECOND } from "#core/time.ts";
+import { type Millis, HOUR, SECOND, backoff } from "#core/time.ts";
 import { pause } from "#io/wait.ts";
 import type { Task } from "./task.ts";
 
@@ -74,7 +74,7 @@ export function createKeeper(options: KeeperOptions, timer = processTimer): Keep
       const error = toBrokerError(thrown);
       if (error.message !== told) trouble(error);
       told = error.message;
-      due = Math.min(LONGEST_RETRY, FIRST_RETRY * 2 ** failures++);
+      due = backoff(FIRST_RETRY, LONGEST_RETRY, failures++);
       leastRest = FIRST_RETRY;
     }
     return Math.max(leastRest, Math.min(longestRest, (timer.now() - begun) * SHARE));

@@ -8,6 +8,10 @@ export const MINUTE: Millis = 60 * SECOND;
 export const HOUR: Millis = 60 * MINUTE;
 export const DAY: Millis = 24 * HOUR;
 
+/** The wait after a failure that followed `earlier` others: it doubles from `first` up to `longest`. */
+export const backoff = (first: Millis, longest: Millis, earlier: number): Millis =>
+  Math.min(longest, first * 2 ** earlier);
+
 /** When a decision is made: the wall clock, and the boot that runs now. */
 export interface DecisionTime {
   readonly now: Millis;

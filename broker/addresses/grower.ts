@@ -3,7 +3,7 @@
 import { type FurtherBlock, nextGrowth } from "#core/cluster/growth.ts";
 import { type BrokerError, toBrokerError } from "#core/errors.ts";
 import type { GrowthEvent } from "#core/events.ts";
-import { MINUTE, type Millis, SECOND } from "#core/time.ts";
+import { type Millis, MINUTE, SECOND, backoff } from "#core/time.ts";
 import { freeIn } from "#core/holdings/use.ts";
 import type { Pool } from "#core/address/range.ts";
 import type { TakenPrefixes } from "#core/space/space.ts";
@@ -74,7 +74,7 @@ export function createGrower(options: GrowerOptions): Grower {
       if (signal.aborted || supply.ended.aborted) return SECOND;
       settled = undefined;
       options.trouble(toBrokerError(thrown));
-      rests = now() + Math.min(LONGEST_REST, FIRST_REST * 2 ** failures++);
+      rests = now() + backoff(FIRST_REST, LONGEST_REST, failures++);
       return rests - now();
     }
   }

@@ -1,7 +1,7 @@
 // Changes behind a revision, over any break of the connection.
 
 import { BrokerError, asError, toBrokerError } from "#core/errors.ts";
-import { MINUTE, type Millis, SECOND } from "#core/time.ts";
+import { type Millis, MINUTE, SECOND, backoff } from "#core/time.ts";
 import type { Interest, Subscription } from "#cluster/central-store.ts";
 import type { Observation, Observed, Revision } from "#cluster/store.ts";
 import { pause } from "#io/wait.ts";
@@ -63,8 +63,7 @@ export async function* watch(
       if (error.code === "store-refused") throw error;
       if (failures === 0) trouble(interrupted(prefix, thrown));
     }
-    const rest = Math.min(LONGEST_REST, FIRST_REST * 2 ** failures);
-    await pause(rest, signal);
+    await pause(backoff(FIRST_REST, LONGEST_REST, failures), signal);
   }
 }
 

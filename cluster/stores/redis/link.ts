@@ -1,7 +1,7 @@
 // The way to the store over any number of connections: a call is tried again until it is answered or its time is up.
 
 import { BrokerError, toBrokerError } from "#core/errors.ts";
-import { type Millis, SECOND } from "#core/time.ts";
+import { type Millis, SECOND, backoff } from "#core/time.ts";
 import { pause } from "#io/wait.ts";
 import type { RedisAddress } from "./address.ts";
 import { type Call, askConfirmed } from "./confirm.ts";
@@ -87,7 +87,6 @@ export function createLink(address: RedisAddress, history: History): Link {
   async function ask(call: Call): Promise<unknown> {
     const end = performance.now() + PATIENCE;
     let doubt: BrokerError | undefined;
-    let rest = FIRST_PAUSE;
     const lostBefore = history.lost();
     for (let tried = 1; ; tried++)
       try {
@@ -98,6 +97,7 @@ export function createLink(address: RedisAddress, history: History): Link {
         // Somebody took the functions away: a new connection loads them.
         else if (lacksLibrary(error)) opened?.connection[Symbol.dispose]();
         else if (error.code !== "store-unavailable") throw error;
+        const rest = backoff(FIRST_PAUSE, LONGEST_PAUSE, tried - 1);
         const isOver = tried >= LEAST_TRIES && performance.now() + rest > end;
         if (closed.signal.aborted || isOver) {
           if (call.writes === true && doubt !== undefined) throw doubt;
@@ -107,7 +107,6 @@ export function createLink(address: RedisAddress, history: History): Link {
           });
         }
         await pause(rest, closed.signal);
-        rest = Math.min(2 * rest, LONGEST_PAUSE);
       }
   }
   return {
