@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { chmodSync, lstatSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { type Server as NetServer, createConnection } from "node:net";
 import { dirname, join } from "node:path";
-import { BrokerError, asError } from "#core/errors.ts";
+import { BrokerError, asError, hasCode } from "#core/errors.ts";
 
 /** sun_path in sys/un.h has 108 bytes, one of them the closing zero. */
 export const MAX_SOCKET_PATH_BYTES = 107;
@@ -82,7 +82,7 @@ export async function isListening(path: string): Promise<boolean> {
     probe.setTimeout(PROBE_LIMIT_MS, () => answer(true));
     probe.once("connect", () => answer(true));
     // EAGAIN: its queue is full, so somebody made it and lives.
-    probe.once("error", (error) => answer("code" in error && error.code === "EAGAIN"));
+    probe.once("error", (error) => answer(hasCode(error, "EAGAIN")));
   });
 }
 
@@ -115,11 +115,7 @@ function makeFolder(folder: string, { flag }: SocketOwner): void {
 }
 
 function listenError(path: string, cause: unknown, { flag }: SocketOwner): BrokerError {
-  const code = cause instanceof Error && "code" in cause ? cause.code : undefined;
-  const kind =
-    code === "EACCES" || code === "EPERM" || code === "EROFS"
-      ? "permission-denied"
-      : "system-failure";
+  const kind = hasCode(cause, "EACCES", "EPERM", "EROFS") ? "permission-denied" : "system-failure";
   return new BrokerError(kind, `cannot listen on ${path}: ${asError(cause).message}`, {
     hint: `run as root, or choose another path with ${flag}`,
     cause,

@@ -75,6 +75,23 @@ export function inWords(thrown: unknown): string {
 export const asError = (thrown: unknown): Error =>
   thrown instanceof Error ? thrown : new Error(String(thrown));
 
-/** Whether the thrown thing is an error of Node's with that code, for example `ENOENT`. */
-export const hasCode = (thrown: unknown, code: string): boolean =>
-  thrown instanceof Error && "code" in thrown && thrown.code === code;
+/** The code of an error of Node's, for example `ENOENT`; empty for anything else. */
+export const codeOf = (thrown: unknown): string =>
+  thrown instanceof Error && "code" in thrown ? String(thrown.code) : "";
+
+export const hasCode = (thrown: unknown, ...codes: readonly string[]): boolean =>
+  codes.includes(codeOf(thrown));
+
+/** For `catch`: a file that is missing gives undefined, and any other failure is thrown again. */
+export function unlessMissing(thrown: unknown): undefined {
+  if (!hasCode(thrown, "ENOENT")) throw thrown;
+}
+
+/** Undefined where `read` throws. For facts that may be absent for any reason, such as those of a process that can end. */
+export function orUndefined<Value>(read: () => Value): Value | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
+}

@@ -2,7 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { lstat } from "node:fs/promises";
-import { BrokerError, hasCode, toBrokerError } from "#core/errors.ts";
+import { BrokerError, orUndefined, toBrokerError, unlessMissing } from "#core/errors.ts";
 import { decodeText } from "./decode-text.ts";
 import { UnfitFile, readBytes } from "./read-bounded.ts";
 import { replaceFile } from "./replace-file.ts";
@@ -40,7 +40,10 @@ export function parseCopyFile<About>(
   copy: CopyKind,
 ): ParsedCopy<About> {
   const from = bytes.indexOf("\n") + 1;
-  const about = parseHeader<About>(bytes.toString("utf8", 0, from));
+  // Its kind is looked at first, and the checksum says that we wrote the rest.
+  const about = orUndefined<About & Pick<CopyKind, "kind" | "format">>(() =>
+    JSON.parse(bytes.toString("utf8", 0, from)),
+  );
   if (about?.kind !== copy.kind) throw unfitCopy(path, copy, `it is no ${copy.kind}`);
   if (about.format !== copy.format) throw newerCopy(path, `format ${about.format}`);
   if (!isWhole(bytes))
@@ -59,15 +62,6 @@ function isWhole(bytes: Buffer): boolean {
   return bytes.toString("utf8", to) === `${digestOf(bytes.subarray(0, to))}\n`;
 }
 
-/** Its kind is looked at first, and the checksum says that we wrote the rest. */
-function parseHeader<About>(line: string): (About & Pick<CopyKind, "kind" | "format">) | undefined {
-  try {
-    return JSON.parse(line) ?? undefined;
-  } catch {
-    return undefined;
-  }
-}
-
 const digestOf = (bytes: Buffer): string => createHash("sha256").update(bytes).digest("hex");
 
 export const unfitCopy = (path: string, { madeBy }: CopyKind, reason: string): BrokerError =>
@@ -83,7 +77,7 @@ export const newerCopy = (path: string, reason: string): BrokerError =>
 export async function writeCopyFile(path: string, copy: string): Promise<void> {
   try {
     // A rename would take the place of a device or of a link's name, and leave what was meant as it is.
-    if ((await lstat(path).catch(absent))?.isFile() === false)
+    if ((await lstat(path).catch(unlessMissing))?.isFile() === false)
       throw new UnfitFile(
         "there is something else than a regular file; - writes to standard output",
       );
@@ -106,10 +100,6 @@ export async function readCopyFile(path: string): Promise<Buffer> {
 function asWritten(bytes: Buffer): Buffer {
   if (isWhole(bytes)) return bytes;
   return Buffer.from(`${decodeText(bytes).trim()}\n`.replaceAll(/(?<! ) +\n/g, "\n"));
-}
-
-function absent(thrown: unknown): undefined {
-  if (!hasCode(thrown, "ENOENT")) throw thrown;
 }
 
 const fileFault = (what: string, thrown: unknown): BrokerError =>

@@ -2,7 +2,7 @@
 
 import { type Stats, closeSync, constants, fstatSync, openSync, readSync } from "node:fs";
 import { open } from "node:fs/promises";
-import { hasCode } from "#core/errors.ts";
+import { unlessMissing } from "#core/errors.ts";
 import { decodeText } from "./decode-text.ts";
 
 /** Opening never waits, as it does for the writer of a pipe, nor makes a terminal ours. */
@@ -35,8 +35,7 @@ export async function readBytes(
     }
     return step.value;
   } catch (thrown) {
-    if (hasCode(thrown, "ENOENT")) return undefined;
-    throw thrown;
+    return unlessMissing(thrown);
   }
 }
 
@@ -60,8 +59,7 @@ export function readBoundedSync(path: string, maxBytes: number): string | undefi
     while (step.done !== true) step = reading.next(readSync(descriptor, step.value));
     return decodeText(step.value);
   } catch (thrown) {
-    if (hasCode(thrown, "ENOENT")) return undefined;
-    throw thrown;
+    return unlessMissing(thrown);
   } finally {
     if (descriptor !== undefined) closeSync(descriptor);
   }

@@ -2,7 +2,7 @@
 
 import { appendFile, mkdir, readdir, rm, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { hasCode } from "#core/errors.ts";
+import { unlessMissing } from "#core/errors.ts";
 import { DAY, type Millis } from "#core/time.ts";
 import { readBounded } from "#state/read-bounded.ts";
 
@@ -27,10 +27,6 @@ export interface Segment {
   size: number;
   /** No entry in the file is newer. */
   written: Millis;
-}
-
-function unlessMissing(thrown: unknown): undefined {
-  if (!hasCode(thrown, "ENOENT")) throw thrown;
 }
 
 /** Oldest first. */

@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import type { Family } from "#core/address/address.ts";
-import { BrokerError, hasCode } from "#core/errors.ts";
+import { BrokerError, hasCode, unlessMissing } from "#core/errors.ts";
 import { linesOf } from "#broker/firewall/iptables-rules.ts";
 import { incompatibleTables, readNativeChains } from "#broker/firewall/native-table.ts";
 import { NODE_TABLES, type NodeTable, iptablesOf } from "#broker/node/machine.ts";
@@ -146,7 +146,7 @@ export async function unlessNotInstalled(running: Promise<string>): Promise<stri
   try {
     return await running;
   } catch (thrown) {
-    if (thrown instanceof BrokerError && isMissing(thrown.cause)) return "";
+    if (thrown instanceof BrokerError && hasCode(thrown.cause, "ENOENT")) return "";
     throw thrown;
   }
 }
@@ -175,9 +175,6 @@ export function legacyTables(family: Family = 4): string {
   try {
     return readFileSync(LEGACY_TABLES[family], "utf8").trim();
   } catch (thrown) {
-    if (isMissing(thrown)) return "";
-    throw thrown;
+    return unlessMissing(thrown) ?? "";
   }
 }
-
-const isMissing = (thrown: unknown): boolean => hasCode(thrown, "ENOENT");

@@ -3,7 +3,7 @@
 import { readlinkSync } from "node:fs";
 import { resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { BrokerError } from "#core/errors.ts";
+import { BrokerError, unlessMissing } from "#core/errors.ts";
 import { SECOND } from "#core/time.ts";
 import { readBoundedSync } from "#state/read-bounded.ts";
 import { livingGoDaemon, takePidFile } from "#broker/linux/go-daemon.ts";
@@ -51,7 +51,6 @@ function daemonOf(stateFolder: string): number | undefined {
     return isOurs ? pid : undefined;
   } catch (thrown) {
     // The process has just ended.
-    if (thrown instanceof Error && "code" in thrown && thrown.code === "ENOENT") return undefined;
-    throw thrown;
+    return unlessMissing(thrown);
   }
 }

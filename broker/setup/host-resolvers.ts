@@ -1,6 +1,7 @@
 // The host's upstream resolvers, as far as a VM can reach them.
 
 import { type Family, type Ip, ipFamily, parseIp } from "#core/address/address.ts";
+import { orUndefined } from "#core/errors.ts";
 import { readBoundedSync } from "#state/read-bounded.ts";
 
 const RESOLV_CONF = "/etc/resolv.conf";
@@ -26,10 +27,4 @@ export function readHostResolvers(root = "", family: Family = 4): readonly Ip[] 
 }
 
 /** An unreadable file names no server. The caller warns if no file does. */
-function textOf(path: string): string {
-  try {
-    return readBoundedSync(path, MAX_BYTES) ?? "";
-  } catch {
-    return "";
-  }
-}
+const textOf = (path: string): string => orUndefined(() => readBoundedSync(path, MAX_BYTES)) ?? "";

@@ -1,12 +1,12 @@
 // What the file system says when the ledger cannot be opened or written, as errors with the next step.
 
-import { BrokerError, toBrokerError } from "#core/errors.ts";
+import { BrokerError, codeOf, hasCode, toBrokerError } from "#core/errors.ts";
 
 export function openFault(thrown: unknown, path: string): BrokerError {
   if (thrown instanceof BrokerError) return thrown;
   const reason = toBrokerError(thrown).message;
   const options = { hint: nextStep(thrown, path), cause: thrown };
-  const denied = ["EACCES", "EPERM", "EROFS"].includes(errorName(thrown));
+  const denied = hasCode(thrown, "EACCES", "EPERM", "EROFS");
   return new BrokerError(
     denied ? "permission-denied" : "system-failure",
     `cannot open the ledger ${path}: ${reason}`,
@@ -31,7 +31,7 @@ export function commitFault(thrown: unknown, path: string): BrokerError {
 }
 
 function nextStep(thrown: unknown, path: string): string {
-  switch (errorName(thrown)) {
+  switch (codeOf(thrown)) {
     case "ENOSPC":
     case "EDQUOT":
       return `make room on the file system of ${path}; the broker then recovers without a restart`;
@@ -44,6 +44,3 @@ function nextStep(thrown: unknown, path: string): string {
       return `check the disk under ${path} (kernel log); the broker recovers when the disk is writable`;
   }
 }
-
-const errorName = (thrown: unknown): string =>
-  thrown instanceof Error && "code" in thrown && typeof thrown.code === "string" ? thrown.code : "";

@@ -3,7 +3,7 @@
 import { type FSWatcher, watch } from "node:fs";
 import { lstat, mkdir, readdir, rename, unlink } from "node:fs/promises";
 import { join } from "node:path";
-import { BrokerError, hasCode } from "#core/errors.ts";
+import { BrokerError, unlessMissing } from "#core/errors.ts";
 import { UnfitFile, readBounded } from "#state/read-bounded.ts";
 
 /** A spooled call is a request body: no longer than the API takes. */
@@ -35,7 +35,7 @@ export interface Spool {
 }
 
 export function openSpool(folder: string): Spool {
-  const remove = (name: string) => unlink(join(folder, name)).catch(ignoreMissing);
+  const remove = (name: string) => unlink(join(folder, name)).catch(unlessMissing);
   const leftovers = () => readLeftovers(folder);
   return {
     async list() {
@@ -47,7 +47,7 @@ export function openSpool(folder: string): Spool {
     read: (name) => readRelease(join(folder, name)),
     remove,
     setAside: (name) =>
-      rename(join(folder, name), join(folder, `${name}${REJECTED}`)).catch(ignoreMissing),
+      rename(join(folder, name), join(folder, `${name}${REJECTED}`)).catch(unlessMissing),
     leftovers,
     async tidy() {
       const { rejected, stale } = await leftovers();
@@ -70,7 +70,7 @@ export async function readLeftovers(
   const names = (await readdir(folder)).toSorted();
   const stale: string[] = [];
   for (const name of names.filter((one) => one.endsWith(TEMPORARY))) {
-    const found = await lstat(join(folder, name)).catch(ignoreMissing);
+    const found = await lstat(join(folder, name)).catch(unlessMissing);
     if (found?.isFile() === true && Date.now() - found.mtimeMs > TEMPORARY_AGE) stale.push(name);
   }
   return { rejected: names.filter((name) => name.endsWith(REJECTED)), stale };
@@ -90,8 +90,3 @@ const noRelease = (message: string): BrokerError =>
   new BrokerError("invalid-request", message, {
     hint: "it was moved to .rejected; inspect it, then remove it",
   });
-
-function ignoreMissing(thrown: unknown): undefined {
-  if (hasCode(thrown, "ENOENT")) return undefined;
-  throw thrown;
-}

@@ -2,6 +2,7 @@
 
 import { capabilitiesOf } from "#core/platforms.ts";
 import { type Finding, findingOf, ok, skipped } from "#core/problems/finding.ts";
+import { orUndefined } from "#core/errors.ts";
 import type { Difference, DifferenceTopic } from "#provision/cloud.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
 import type { PoolFile } from "#state/pool-file.ts";
@@ -46,16 +47,8 @@ const isIngress = ({ topic }: Difference): boolean => topic === "ingress";
 function unread(pool: PoolFile, reason: string): readonly Finding[] {
   const cloud = findingOf("cloud/unread", { platform: pool.platform, cause: reason });
   if (!capabilitiesOf(pool.platform).securityGroups) return [cloud];
-  const blocks = vpcBlocks(pool);
+  // Another finding says that the journal cannot be read.
+  const blocks = orUndefined(() => provisioningOf(pool))?.vpcCIDRs ?? [];
   const source = blocks.length === 0 ? "the VPC's CIDR" : blocks.join(" and ");
   return [cloud, findingOf("security group/unread", { source })];
-}
-
-function vpcBlocks(pool: PoolFile): readonly string[] {
-  try {
-    return provisioningOf(pool)?.vpcCIDRs ?? [];
-  } catch {
-    // Another finding says that the journal cannot be read.
-    return [];
-  }
 }

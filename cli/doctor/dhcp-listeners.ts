@@ -3,6 +3,7 @@
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { promisify } from "node:util";
+import { orUndefined } from "#core/errors.ts";
 
 export interface DhcpListener {
   /** `undefined`: not told, for want of rights or of `ss`. */
@@ -35,12 +36,9 @@ export async function dhcpListeners(): Promise<readonly DhcpListener[]> {
 }
 
 function isBroker({ process }: DhcpListener): boolean {
-  try {
-    return readFileSync(`/proc/${process}/cmdline`, "utf8").includes("/cocoon-net.mjs\0daemon\0");
-  } catch {
-    // The process is unknown, or has just ended.
-    return false;
-  }
+  // The process may be unknown, or have just ended.
+  const words = orUndefined(() => readFileSync(`/proc/${process}/cmdline`, "utf8"));
+  return words?.includes("/cocoon-net.mjs\0daemon\0") === true;
 }
 
 /** Reads what `ss -H -u -l -n -p` prints, one socket a line. */

@@ -12,6 +12,7 @@ import { hostRoot, isInImage } from "#state/image.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { poolFrom } from "#core/holdings/holdings.ts";
 import { poolSize } from "#core/space/pool.ts";
+import { orUndefined } from "#core/errors.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
 
 interface KubeletFacts {
@@ -88,13 +89,4 @@ async function findKubelet(processes: string): Promise<KubeletFacts | undefined>
 function sizeOf(pool: PoolFile): number {
   const served = orUndefined(() => poolFrom({ ...holdingsOf(pool), away: [] }));
   return served === undefined ? Infinity : Number(poolSize(served.sets.flat()));
-}
-
-/** Processes end and files vanish while doctor looks. */
-function orUndefined<Value>(read: () => Value): Value | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
-  }
 }

@@ -9,7 +9,7 @@ import { missingForCocoon } from "#conflist/cocoon-plugins.ts";
 import { type NetworkFile, listNetworks } from "#conflist/default-network.ts";
 import { containerConfFolder, findPlugin, pluginFolders } from "#conflist/plugin-folders.ts";
 import { probePlugin } from "#conflist/probe.ts";
-import { type BrokerError, toBrokerError } from "#core/errors.ts";
+import { type BrokerError, orUndefined, toBrokerError } from "#core/errors.ts";
 import { linkNames } from "#provision/local-facts.ts";
 import { type PoolFile, readPoolFile } from "#state/pool-file.ts";
 import type { ApiClient } from "#api/client.ts";
@@ -124,7 +124,8 @@ export async function gatherFacts(
     bridgeAddresses: exists
       ? addresses.filter(({ nic }) => nic === config.bridge).map(({ cidr }) => cidr)
       : undefined,
-    bridgePorts: list(`/sys/class/net/${config.bridge}/brif`),
+    // Not a bridge, or none at all: no ports.
+    bridgePorts: orUndefined(() => readdirSync(`/sys/class/net/${config.bridge}/brif`)) ?? [],
     dhcpListeners: listeners,
     plugins,
     networks,
@@ -241,20 +242,5 @@ async function readinessOf(
   }
 }
 
-function read(path: string): string | undefined {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    // What cannot be read is a fact as well; its check says so.
-    return undefined;
-  }
-}
-
-function list(folder: string): readonly string[] {
-  try {
-    return readdirSync(folder);
-  } catch {
-    // Not a bridge, or none at all: no ports.
-    return [];
-  }
-}
+/** What cannot be read is a fact as well; its check says so. */
+const read = (path: string): string | undefined => orUndefined(() => readFileSync(path, "utf8"));

@@ -5,8 +5,9 @@ import { promisify } from "node:util";
 import { capabilitiesOf } from "#core/platforms.ts";
 import { parseMac } from "#core/address/address.ts";
 import { containsPrefix, parsePrefix } from "#core/address/prefix.ts";
+import { orUndefined } from "#core/errors.ts";
 import { type AgentObserved, GuestAgent, restartUnits } from "#provision/gke/guest-agent.ts";
-import { type Attachment, provisioningOf } from "#state/provisioning-journal.ts";
+import { provisioningOf } from "#state/provisioning-journal.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { readLinks } from "#provision/links.ts";
 import { managersOf } from "./dhcp-clients.ts";
@@ -48,7 +49,8 @@ export async function gatherUplinks(pool: PoolFile | undefined): Promise<UplinkF
 async function secondaryNics(pool: PoolFile): Promise<readonly SecondaryNic[]> {
   if (pool.secondaryNICs.length === 0) return [];
   const links = await readLinks();
-  const attachments = attachmentsOf(pool);
+  // Another finding says that the journal cannot be read; names are what is left.
+  const attachments = orUndefined(() => provisioningOf(pool))?.attachments ?? [];
   return Promise.all(
     pool.secondaryNICs.map(async (recorded): Promise<SecondaryNic> => {
       // Names change from boot to boot, MACs do not.
@@ -62,15 +64,6 @@ async function secondaryNics(pool: PoolFile): Promise<readonly SecondaryNic[]> {
       return { nic, state: up ? "up" : "down", addresses, managers: await managersOf(nic) };
     }),
   );
-}
-
-function attachmentsOf(pool: PoolFile): readonly Attachment[] {
-  try {
-    return provisioningOf(pool)?.attachments ?? [];
-  } catch {
-    // Another finding says that the journal cannot be read; names are what is left.
-    return [];
-  }
 }
 
 async function localRoutes(

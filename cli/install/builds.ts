@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { existsSync, readFileSync, readdirSync, readlinkSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import * as z from "zod/mini";
-import { BrokerError } from "#core/errors.ts";
+import { BrokerError, orUndefined } from "#core/errors.ts";
 import type { Copy } from "./items.ts";
 
 /** Written by the build: for each file of the program, its source relative to the folder of this list. */
@@ -80,11 +80,5 @@ export function unusedBuilds(folder: string, command: string): readonly string[]
   );
 }
 
-function targetOf(link: string): string {
-  try {
-    return readlinkSync(link);
-  } catch {
-    // Not a link, a kernel thread, or a process that has ended.
-    return "";
-  }
-}
+/** Empty for what is no link, for a kernel thread, and for a process that has ended. */
+const targetOf = (link: string): string => orUndefined(() => readlinkSync(link)) ?? "";

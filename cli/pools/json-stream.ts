@@ -1,5 +1,7 @@
 // JSON objects one after the other, as `jq` prints them and kubectl reads them.
 
+import { orUndefined } from "#core/errors.ts";
+
 /** Returns undefined if the text is anything else; it may still be YAML. */
 export function parseJsonStream(text: string): readonly unknown[] | undefined {
   if (!/^\s*\{/.test(text)) return undefined;
@@ -16,9 +18,5 @@ export function parseJsonStream(text: string): readonly unknown[] | undefined {
     }
   }
   if (text.slice(start).trim() !== "") return undefined;
-  try {
-    return parts.map((part): unknown => JSON.parse(part));
-  } catch {
-    return undefined;
-  }
+  return orUndefined(() => parts.map((part): unknown => JSON.parse(part)));
 }

@@ -2,7 +2,7 @@
 
 import { type FileHandle, open, rename, stat } from "node:fs/promises";
 import { setTimeout as pause } from "node:timers/promises";
-import { BrokerError, asError, hasCode } from "#core/errors.ts";
+import { BrokerError, asError, unlessMissing } from "#core/errors.ts";
 
 /** Of one file; the older ones are called `….1` to `….7`. */
 export const MAX_AUDIT_BYTES = 64 * 1_048_576;
@@ -86,14 +86,10 @@ async function dropPartialLine(file: FileHandle): Promise<number> {
 }
 
 async function makeRoom(path: string, room: number): Promise<void> {
-  const size = await stat(path).then((found) => found.size, absent);
+  const size = await stat(path).then((found) => found.size, unlessMissing);
   if (size === undefined || size === 0 || size <= room) return;
   for (let age = AUDIT_FILES - 1; age > 0; age--)
-    await rename(age === 1 ? path : `${path}.${age - 1}`, `${path}.${age}`).catch(absent);
-}
-
-function absent(thrown: unknown): undefined {
-  if (!hasCode(thrown, "ENOENT")) throw thrown;
+    await rename(age === 1 ? path : `${path}.${age - 1}`, `${path}.${age}`).catch(unlessMissing);
 }
 
 const notWritten = (path: string, cause: unknown): BrokerError =>

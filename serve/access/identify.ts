@@ -3,6 +3,7 @@
 import type { X509Certificate } from "node:crypto";
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { TLSSocket } from "node:tls";
+import { orUndefined } from "#core/errors.ts";
 import { isIssuedBy } from "./certificates.ts";
 import type { Caller } from "./caller.ts";
 import { CONTROLLERS, type Rights, operator, rightsOf } from "./roles.ts";
@@ -122,13 +123,8 @@ const letThrough = (groups: readonly string[]): Rights =>
   rightsOf(groups).role === "operator" ? operator : { ...operator, takesAs: "" };
 
 /** Undefined for what was never encoded so. */
-function decoded(key: string): string | undefined {
-  try {
-    return decodeURIComponent(key).toLowerCase();
-  } catch {
-    return undefined;
-  }
-}
+const decoded = (key: string): string | undefined =>
+  orUndefined(() => decodeURIComponent(key).toLowerCase());
 
 /** By Node's older form, which has each value by itself: in the text a name may hold what looks like a group. */
 function subjectOf(certificate: X509Certificate) {

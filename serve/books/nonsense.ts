@@ -4,6 +4,7 @@ import * as z from "zod/mini";
 import type { Revision } from "#cluster/store.ts";
 import type { Change, Identity } from "#core/ipam/identity.ts";
 import type { Refusal } from "#core/ipam/refusal.ts";
+import { parseJson } from "#core/parse-json.ts";
 
 export interface NonsenseEntry {
   readonly identity: Identity;
@@ -24,12 +25,9 @@ const traces = z.looseObject({
 /** {@link NonsenseEntry.from}, as far as the text shows it. */
 export function poolNamedIn({ kind }: Identity, text: string): string | undefined {
   if (kind !== "allocations" && kind !== "pools") return "";
-  try {
-    const { from, spec } = z.parse(traces, JSON.parse(text));
-    return from ?? (kind === "pools" && spec?.parentPoolRef === undefined ? "" : undefined);
-  } catch {
-    return undefined;
-  }
+  const { data } = z.safeParse(traces, parseJson(text));
+  if (data === undefined) return undefined;
+  return data.from ?? (kind === "pools" && data.spec?.parentPoolRef === undefined ? "" : undefined);
 }
 
 /** Why these changes cannot be made as long as those entries stand there; `isThere`: whether something has the key already. */

@@ -1,6 +1,7 @@
 // Where the next page of a list begins, as a word that clients send back. It holds no more than what they have seen.
 
 import * as z from "zod/mini";
+import { parseJson } from "#core/parse-json.ts";
 import type { Resource } from "./resources.ts";
 import { badRequest } from "./status.ts";
 
@@ -29,12 +30,7 @@ export function readContinue(token: string | null, { plural }: Resource): Positi
   return { version, after: { project, namespace, name } };
 }
 
-function contentOf(token: string): unknown {
-  try {
-    return token.length > MAX_TOKEN
-      ? undefined
-      : (JSON.parse(Buffer.from(token, "base64url").toString("utf8")) as unknown);
-  } catch {
-    return undefined;
-  }
-}
+const contentOf = (token: string): unknown =>
+  token.length > MAX_TOKEN
+    ? undefined
+    : parseJson(Buffer.from(token, "base64url").toString("utf8"));

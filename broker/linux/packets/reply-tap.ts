@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { type Ip, type Mac, ipv4FromUint, macFromBytes, parseMac } from "#core/address/address.ts";
-import { hasCode } from "#core/errors.ts";
+import { unlessMissing } from "#core/errors.ts";
 import type { HeardReply, ReplyTap } from "#broker/dhcp/socket-port.ts";
 import { serverRepliesFilter } from "./dhcp-filter.ts";
 import { attachFilter, bindToArrivals, openFrameSocket, setOption } from "./dhcp-libc.ts";
@@ -74,8 +74,7 @@ function macOf(link: string): Mac | undefined {
   try {
     return parseMac(readFileSync(`/sys/class/net/${link}/address`, "utf8").trim());
   } catch (thrown) {
-    if (hasCode(thrown, "ENOENT")) return undefined;
-    throw thrown;
+    return unlessMissing(thrown);
   }
 }
 
