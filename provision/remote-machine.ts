@@ -1,5 +1,6 @@
 // Another node's machine in the cloud: whether it runs, what it has of its node's addresses, and taking that away.
 
+import type { MachineState } from "#core/cluster/reclaim.ts";
 import type { Filling } from "#state/interface-addresses.ts";
 import type { NodeIdentity } from "#state/provisioning-journal.ts";
 
@@ -15,18 +16,10 @@ export interface RemoteMachine {
   readonly blocks: readonly string[];
 }
 
-/** What is neither known to be off nor gone counts as running. */
-export interface RemoteState {
-  readonly state: "running" | "stopped" | "absent";
-  /** What it still has of them, each by its name in the cloud. */
-  readonly holds: readonly string[];
-  /** How many more ranges it can be given. */
-  readonly room?: number;
-}
-
 /** Both read first, so that they can be repeated after any end. */
 export interface RemoteHands {
-  look(machine: RemoteMachine, signal: AbortSignal): Promise<RemoteState>;
+  /** What is neither known to be off nor gone counts as running. */
+  look(machine: RemoteMachine, signal: AbortSignal): Promise<MachineState>;
   take(machine: RemoteMachine, signal: AbortSignal): Promise<void>;
 }
 

@@ -5,24 +5,16 @@ import type { Family } from "#core/address/address.ts";
 import { BrokerError, hasCode, unlessMissing } from "#core/errors.ts";
 import { linesOf } from "#broker/firewall/iptables-rules.ts";
 import { incompatibleTables, readNativeChains } from "#broker/firewall/native-table.ts";
-import { NODE_TABLES, type NodeTable, iptablesOf } from "#broker/node/machine.ts";
+import {
+  type NodeFirewall,
+  type NodeRules,
+  type NodeTable,
+  NODE_TABLES,
+  iptablesOf,
+} from "#broker/node/machine.ts";
 import { runCommand } from "./command.ts";
 
 export type FirewallBackend = "nft" | "legacy";
-
-export interface FirewallState {
-  readonly backend: FirewallBackend;
-  /** Lines of iptables-save by table; empty where the table has never been used. */
-  readonly tables: Readonly<Record<NodeTable, readonly string[]>>;
-}
-
-export interface Firewall {
-  observe(): Promise<FirewallState>;
-  /** One iptables-restore --noflush: each table is changed at once or not at all. */
-  restore(text: string): Promise<void>;
-  /** Deletes an nft table that holds nothing but built-in chains that accept; any other stays, and so do legacy tables. */
-  dropEmpty(table: NodeTable): Promise<void>;
-}
 
 /** Chains whose names begin so are ours and say nothing about the host's backend. */
 export const OWN_CHAINS = "COCOON-NET-";
@@ -32,10 +24,10 @@ const LOCK_WAIT = "5";
 const LEGACY_TABLES = { 4: "/proc/net/ip_tables_names", 6: "/proc/net/ip6_tables_names" };
 const NFT_FAMILY = { 4: "ip", 6: "ip6" };
 
-export function openFirewall(family: Family = 4): Firewall {
+export function openFirewall(family: Family = 4): NodeFirewall {
   let backend: FirewallBackend | undefined;
   let native: readonly string[] = [];
-  const observe = async (): Promise<FirewallState> => {
+  const observe = async (): Promise<NodeRules> => {
     const nft = await unlessNoNftables(savedRules("nft", family));
     const saved = {
       nft: await withNativeTables(nft ?? "", family),
@@ -59,6 +51,7 @@ export function openFirewall(family: Family = 4): Firewall {
         rest,
       );
     },
+    // Only an nft table goes, and only if it holds nothing but built-in chains that accept.
     async dropEmpty(table) {
       const { backend: chosen, tables } = await observe();
       if (chosen !== "nft" || !isEmpty(tables[table])) return;

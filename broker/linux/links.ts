@@ -1,13 +1,10 @@
 // Network interfaces of this namespace: seen, made, set and deleted through netlink.
 
-import type { Ip, Mac } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
-import type { PortFlags } from "#broker/node/port-kernel.ts";
 import { interfaceIndex } from "./libc.ts";
 import {
   type AddressEntry,
   type LinkEntry,
-  type LinkSetting,
   changeAddress,
   createBridge,
   deleteLink,
@@ -22,22 +19,15 @@ import {
 import { type NetlinkRequest, messageType } from "#broker/linux/netlink/netlink-codec.ts";
 import { NetlinkError, errno } from "#broker/linux/netlink/netlink-error.ts";
 import type { Netlink } from "#broker/linux/netlink/netlink.ts";
+import type { NodeLinks } from "#broker/node/machine.ts";
 
 export interface LinkState extends LinkEntry {
   readonly addresses: readonly AddressEntry[];
 }
 
 /** Changes throw `system-failure` with the kernel's word; deleting what is gone succeeds. */
-export interface Links {
+export interface Links extends NodeLinks {
   observe(): Promise<readonly LinkState[]>;
-  createBridge(
-    name: string,
-    setting: { readonly mac: Mac; readonly mtu: number; readonly alias: string },
-  ): Promise<void>;
-  deleteLink(name: string): Promise<void>;
-  setLink(name: string, setting: LinkSetting): Promise<void>;
-  setPortFlags(index: number, flags: PortFlags): Promise<void>;
-  changeAddress(op: "add" | "delete", name: string, ip: Ip, length: number): Promise<void>;
 }
 
 export function openLinks(netlink: Netlink): Links {

@@ -2,19 +2,14 @@
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { BrokerError, asError, hasCode } from "#core/errors.ts";
+import type { NodeSysctls } from "#broker/node/machine.ts";
 
 /**
  * Keys are paths below /proc/sys, for example `net/ipv4/ip_forward`. Reads and writes are synchronous on purpose: what
  * /proc/sys/net shows belongs to the thread that asks, and only this thread is surely in the broker's namespace.
+ * A failure throws `permission-denied` or `system-failure`.
  */
-export interface Sysctls {
-  /** `undefined` when there is no such setting here (a missing interface, or one that exists only outside namespaces). */
-  read(key: string): string | undefined;
-  /** Throws `permission-denied` or `system-failure`. */
-  write(key: string, value: string): void;
-}
-
-export const sysctls: Sysctls = {
+export const sysctls: NodeSysctls = {
   read(key) {
     try {
       return readFileSync(`/proc/sys/${key}`, "utf8").trim();
@@ -33,7 +28,7 @@ export const sysctls: Sysctls = {
 };
 
 function failure(what: string, key: string, cause: unknown): BrokerError {
-  const denied = ["EACCES", "EPERM", "EROFS"].some((code) => hasCode(cause, code));
+  const denied = hasCode(cause, "EACCES", "EPERM", "EROFS");
   return new BrokerError(
     denied ? "permission-denied" : "system-failure",
     `cannot ${what} /proc/sys/${key}: ${asError(cause).message}`,

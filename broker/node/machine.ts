@@ -8,6 +8,7 @@ import type { PortFlags, TableName } from "./port-kernel.ts";
 export interface NodeAddress {
   readonly ip: Ip;
   readonly length: number;
+  /** Link-local and host scopes are not `global`. */
   readonly global: boolean;
   /** Carries our mark: we added it. */
   readonly ours: boolean;
@@ -17,6 +18,7 @@ export interface NodeAddress {
 export interface NodeLink {
   readonly index: number;
   readonly name: string;
+  /** For example `bridge`, `veth`, `tun`; empty for hardware. */
   readonly kind: string;
   readonly up: boolean;
   readonly mtu: number;
@@ -28,6 +30,13 @@ export interface NodeLink {
   readonly addresses: readonly NodeAddress[];
 }
 
+export interface LinkSetting {
+  readonly up?: boolean;
+  readonly mtu?: number;
+  /** A bridge whose MAC was set keeps it, whatever ports join. */
+  readonly mac?: Mac;
+}
+
 export interface NodeLinks {
   observe(): Promise<readonly NodeLink[]>;
   createBridge(
@@ -35,15 +44,7 @@ export interface NodeLinks {
     setting: { readonly mac: Mac; readonly mtu: number; readonly alias: string },
   ): Promise<void>;
   deleteLink(name: string): Promise<void>;
-  setLink(
-    name: string,
-    setting: {
-      readonly up?: boolean;
-      readonly mtu?: number;
-      /** A bridge whose MAC was set keeps it, whatever ports join. */
-      readonly mac?: Mac;
-    },
-  ): Promise<void>;
+  setLink(name: string, setting: LinkSetting): Promise<void>;
   setPortFlags(index: number, flags: PortFlags): Promise<void>;
   changeAddress(op: "add" | "delete", name: string, ip: Ip, length: number): Promise<void>;
 }
@@ -65,7 +66,7 @@ export const NODE_TABLES = ["mangle", "filter", "nat"] as const;
 export type NodeTable = (typeof NODE_TABLES)[number];
 export interface NodeRules {
   readonly backend: string;
-  /** Lines of iptables-save by table. */
+  /** Lines of iptables-save by table; empty where the table has never been used. */
   readonly tables: Readonly<Record<NodeTable, readonly string[]>>;
   /** The same for ip6tables, where it was read. */
   readonly ipv6?: NodeRules | undefined;
@@ -77,7 +78,7 @@ export interface ChainName {
 }
 export interface NodeFirewall {
   observe(): Promise<NodeRules>;
-  /** Text for iptables-restore --noflush. */
+  /** Text for iptables-restore --noflush: each table is changed at once or not at all. */
   restore(text: string): Promise<void>;
   /** Takes an empty table away where the backend can; one that holds anything stays. */
   dropEmpty(table: NodeTable): Promise<void>;

@@ -10,6 +10,7 @@ import {
 } from "#core/address/address.ts";
 import { AF_BRIDGE } from "#broker/linux/libc.ts";
 import type { PortLink } from "#broker/node/port-kernel.ts";
+import type { LinkSetting, NodeAddress, NodeLink } from "#broker/node/machine.ts";
 import {
   type NetlinkRequest,
   type Message,
@@ -57,35 +58,10 @@ const PERMANENT = 0x80;
 /** IFA_F_DEPRECATED: never chosen as a source. */
 const DEPRECATED = 0x20;
 
-export interface LinkEntry {
-  readonly index: number;
-  readonly name: string;
-  /** For example `bridge`, `veth`, `tun`; empty for hardware. */
-  readonly kind: string;
-  readonly up: boolean;
-  readonly mtu: number;
-  readonly master?: number | undefined;
-  readonly mac?: Mac | undefined;
-  readonly alias: string;
-  /** The kernel's number for the namespace of a veth's other end, where that is not this one (IFLA_LINK_NETNSID). */
-  readonly peerNamespace?: number | undefined;
-}
-export interface AddressEntry {
+export type LinkEntry = Omit<NodeLink, "addresses">;
+export interface AddressEntry extends Required<NodeAddress> {
   readonly link: number;
-  readonly ip: Ip;
-  readonly length: number;
-  /** Link-local and host scopes are not `global`. */
-  readonly global: boolean;
-  /** Whether it carries our mark (IFA_PROTO). */
-  readonly ours: boolean;
-  /** From a router's advertisement: it ends unless it is renewed. */
-  readonly learned: boolean;
   readonly deprecated?: true;
-}
-export interface LinkSetting {
-  readonly up?: boolean;
-  readonly mtu?: number;
-  readonly mac?: Mac;
 }
 
 /** The body of a request for one link, or with index 0 for all. */
