@@ -6,6 +6,7 @@ import { ipv4FromUint, ipv4ToUint } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import type { Echo, EchoAnswer } from "#broker/peers/route-probes.ts";
+import { complement } from "#broker/dhcp/checksum.ts";
 import { AF_INET, CLOEXEC, NONBLOCK, SOCK_RAW, int32, lastErrno, socketCalls } from "./libc.ts";
 
 const [ICMP, SOL_IP, IP_HDRINCL] = [1, 0, 3];
@@ -58,8 +59,7 @@ function requestOf({ from, to, ttl }: Echo, id: number, sequence: number): Buffe
   packet.set([ttl, ICMP], 8);
   if (from !== undefined) packet.writeUInt32BE(ipv4ToUint(from), 12);
   packet.writeUInt32BE(ipv4ToUint(to), 16);
-  const sum = (icmp.request << 8) + id + sequence;
-  const checksum = ~((sum & 0xffff) + (sum >>> 16)) & 0xffff;
+  const checksum = complement((icmp.request << 8) + id + sequence);
   for (const [index, word] of [icmp.request << 8, checksum, id, sequence].entries())
     packet.writeUInt16BE(word, IP_BYTES + 2 * index);
   return packet;

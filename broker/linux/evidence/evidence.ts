@@ -97,7 +97,8 @@ async function answering(
   }));
 }
 
-async function neighbours(
+/** The bridge's neighbours that have a MAC and one of the states. */
+export async function neighbours(
   netlink: Netlink,
   bridge: string,
   states: number,

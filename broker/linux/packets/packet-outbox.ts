@@ -8,27 +8,21 @@ import {
   sendMessages,
   setOption,
 } from "./dhcp-libc.ts";
-import { addressOf, int32 } from "#broker/linux/libc.ts";
+import { MESSAGE_SIZE, SLOTS, VECTOR_SIZE, messageSlots } from "./message-slots.ts";
+import { int32 } from "#broker/linux/libc.ts";
 
-/** Messages that share one call. */
-const SLOTS = 64;
 /** Room for an Ethernet payload. */
 const SLOT_SIZE = 1_536;
 const SEND_BUFFER_BYTES = 8 << 20;
 export const ETHERTYPE_IPV4 = 0x0800;
-/** struct sockaddr_ll, struct iovec, struct mmsghdr on 64-bit Linux. */
+/** struct sockaddr_ll. */
 const LINK_ADDRESS_SIZE = 20;
-const VECTOR_SIZE = 16;
-const MESSAGE_SIZE = 64;
 const MAC_OFFSET = 12;
 
 /** Not safe for use after {@link PacketOutbox.close}. */
 export class PacketOutbox {
   readonly #fd: number;
-  readonly #datagrams = Buffer.allocUnsafeSlow(SLOTS * SLOT_SIZE);
-  readonly #addresses = Buffer.alloc(SLOTS * LINK_ADDRESS_SIZE);
-  readonly #vectors = Buffer.alloc(SLOTS * VECTOR_SIZE);
-  readonly #messages = Buffer.alloc(SLOTS * MESSAGE_SIZE);
+  readonly #memory = messageSlots(SLOT_SIZE, LINK_ADDRESS_SIZE);
   readonly #slots: readonly Uint8Array[];
   #waiting = 0;
   sent = 0;
@@ -52,9 +46,9 @@ export class PacketOutbox {
   add(mac: Uint8Array, write: (datagram: Uint8Array) => number): void {
     if (this.#waiting === SLOTS) this.flush();
     const slot = this.#waiting++;
-    const length = write(this.#slots[slot] ?? this.#datagrams);
-    this.#vectors.writeUInt32LE(length, slot * VECTOR_SIZE + 8);
-    this.#addresses.set(mac, slot * LINK_ADDRESS_SIZE + MAC_OFFSET);
+    const length = write(this.#slots[slot] ?? this.#memory.datagrams);
+    this.#memory.vectors.writeUInt32LE(length, slot * VECTOR_SIZE + 8);
+    this.#memory.addresses.set(mac, slot * LINK_ADDRESS_SIZE + MAC_OFFSET);
   }
 
   /** Hands everything that waits to the kernel. What it does not take is counted and lost, and those behind it go on. */
@@ -64,7 +58,7 @@ export class PacketOutbox {
     for (let done = 0; done < count;) {
       const taken = sendMessages(
         this.#fd,
-        this.#messages.subarray(done * MESSAGE_SIZE),
+        this.#memory.messages.subarray(done * MESSAGE_SIZE),
         count - done,
       );
       this.sent += taken;
@@ -81,16 +75,8 @@ export class PacketOutbox {
   }
 
   #prepare(slot: number, link: number): Uint8Array {
-    const datagram = this.#datagrams.subarray(slot * SLOT_SIZE, (slot + 1) * SLOT_SIZE);
-    this.#addresses.set(linkAddress(link, ETHERTYPE_IPV4), slot * LINK_ADDRESS_SIZE);
-    const vector = slot * VECTOR_SIZE;
-    this.#vectors.writeBigUInt64LE(addressOf(this.#datagrams) + BigInt(slot * SLOT_SIZE), vector);
-    const message = slot * MESSAGE_SIZE;
-    const address = addressOf(this.#addresses) + BigInt(slot * LINK_ADDRESS_SIZE);
-    this.#messages.writeBigUInt64LE(address, message);
-    this.#messages.writeUInt32LE(LINK_ADDRESS_SIZE, message + 8);
-    this.#messages.writeBigUInt64LE(addressOf(this.#vectors) + BigInt(vector), message + 16);
-    this.#messages.writeBigUInt64LE(1n, message + 24);
+    const datagram = this.#memory.datagrams.subarray(slot * SLOT_SIZE, (slot + 1) * SLOT_SIZE);
+    this.#memory.addresses.set(linkAddress(link, ETHERTYPE_IPV4), slot * LINK_ADDRESS_SIZE);
     return datagram;
   }
 }
