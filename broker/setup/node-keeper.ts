@@ -4,6 +4,7 @@
 import type { Family } from "#core/address/address.ts";
 import type { BrokerError } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
+import { oneAtATime } from "#core/one-at-a-time.ts";
 import { type NodeReport, applyNode } from "#broker/node/apply.ts";
 import { createContests } from "#broker/node/contests.ts";
 import type { NodeNetwork } from "#broker/node/desired.ts";
@@ -61,15 +62,11 @@ export function createNodeKeeper(options: NodeKeeperOptions): NodeKeeper {
   let lastLost = "[]";
   let restUntil = 0;
   let lastRead = options.now();
-  let lastCheck: Promise<unknown> = Promise.resolve();
+  const inTurn = oneAtATime();
   const lostIn = trackLostRules();
 
   /** Two checks at once would both delete a rule, and the second would fail. */
-  function apply(): Promise<NodeReport> {
-    const report = lastCheck.then(check);
-    lastCheck = report.catch(() => undefined);
-    return report;
-  }
+  const apply = (): Promise<NodeReport> => inTurn(check);
 
   async function check(): Promise<NodeReport> {
     const begun = performance.now();
