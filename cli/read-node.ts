@@ -2,7 +2,8 @@
 
 import type { NodeReader } from "#broker/offline/stored-node.ts";
 import type { Config } from "#config/load.ts";
-import { type BrokerError, toBrokerError } from "#core/errors.ts";
+import { BrokerError, toBrokerError } from "#core/errors.ts";
+import type { StatusAnswer } from "#api/contract.ts";
 import type { Context } from "./context.ts";
 import { errorForUser } from "./error-text.ts";
 import { EXIT_NOT_RUNNING } from "./exit-codes.ts";
@@ -36,5 +37,19 @@ export async function readNode<Answer>(
     warn(`${error.message}; this answer comes from ${config.stateDir}`);
     context.exit(EXIT_NOT_RUNNING);
     return question(stored);
+  }
+}
+
+/** The broker's status, or the reason why it does not answer. `waiting` is shown while that takes long. */
+export async function statusOrReason(
+  context: Context,
+  config: Config,
+  waiting: string,
+): Promise<StatusAnswer | BrokerError> {
+  try {
+    return await context.terminal.progress(waiting, () => context.client(config).status());
+  } catch (thrown) {
+    if (thrown instanceof BrokerError && thrown.code === "not-ready") return thrown;
+    throw thrown;
   }
 }

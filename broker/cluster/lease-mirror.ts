@@ -6,7 +6,7 @@ import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
 import type { Pool } from "#core/address/range.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
-import { type Lease, type Owner, isOfContainer } from "#core/ledger/lease.ts";
+import { type Lease, type Owner, describeOwner, isOfContainer } from "#core/ledger/lease.ts";
 import { isCocoonVm } from "#core/ledger/vm.ts";
 import { assignedNameOf } from "#core/ledger/lease-name.ts";
 import { type Change, ipOfKey } from "#core/ledger/record.ts";
@@ -251,17 +251,8 @@ function attachedOf(lease: Lease): AddressRecord["attached"] {
   return { network, containerId, ifname, netns: lease.attachment.netns };
 }
 
+/** The store's wording differs from the API's for a found address, and for none. */
 function holderOf(owner: Owner | undefined): string {
-  switch (owner?.kind) {
-    case "container":
-      return `container ${owner.containerId} ${owner.ifname} (${owner.network})`;
-    case "guest":
-      return `guest ${owner.mac}`;
-    case "found":
-      return `found by its ${owner.evidence}`;
-    case undefined:
-      return "";
-    default:
-      return owner satisfies never;
-  }
+  if (owner === undefined) return "";
+  return owner.kind === "found" ? `found by its ${owner.evidence}` : describeOwner(owner);
 }

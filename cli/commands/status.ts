@@ -19,6 +19,7 @@ import { outputOption, showAnswer } from "#cli/output.ts";
 import { addSettings } from "#cli/setting-options.ts";
 import { formatPairs, formatTable } from "#cli/text-table.ts";
 import { configProblem, forThisHost, problemsOf, problemsText } from "#cli/problem-text.ts";
+import { statusOrReason } from "#cli/read-node.ts";
 
 export function statusCommand(context: Context): Command {
   const command = new Command("status")
@@ -35,7 +36,7 @@ export function statusCommand(context: Context): Command {
     const { cloud: wanted }: { cloud: boolean } = command.opts();
     const pool = await readPoolFile(config.poolFile);
     const [node, cloud] = await Promise.all([
-      nodeSide(context, config),
+      statusOrReason(context, config, "waiting for the broker"),
       wanted
         ? readCloudSide(pool, { environment: cloudEnvironment() }, context.interrupted())
         : undefined,
@@ -74,18 +75,6 @@ export function statusCommand(context: Context): Command {
       context.terminal.err(`next: ${brokerDown(node, pool).next}\n`);
     context.exit(isRunning && node.serving ? EXIT_OK : EXIT_NOT_RUNNING);
   });
-}
-
-/** The broker's status, or the reason why it does not answer. */
-async function nodeSide(context: Context, config: Config): Promise<StatusAnswer | BrokerError> {
-  try {
-    return await context.terminal.progress("waiting for the broker", () =>
-      context.client(config).status(),
-    );
-  } catch (thrown) {
-    if (thrown instanceof BrokerError && thrown.code === "not-ready") return thrown;
-    throw thrown;
-  }
 }
 
 function brokerDown(error: BrokerError, pool: PoolFile | undefined): Problem {

@@ -23,7 +23,7 @@ import { forPrograms } from "#cli/leases/lease-table.ts";
 import { isForPrograms, isWide, outputOption, showAnswer } from "#cli/output.ts";
 import { TIME_FORMS, parseTime } from "#cli/parse-time.ts";
 import { problemsText } from "#cli/problem-text.ts";
-import { readNode } from "#cli/read-node.ts";
+import { readNode, statusOrReason } from "#cli/read-node.ts";
 import { addSettings } from "#cli/setting-options.ts";
 import { rfc3339 } from "#cli/time-text.ts";
 import { explainAbsence } from "#cli/why/absence.ts";
@@ -130,15 +130,8 @@ async function problemsNow(
   context: Context,
   config: Config,
 ): Promise<readonly Problem[] | BrokerError> {
-  try {
-    return (
-      (await context.terminal.progress("asking the broker", () => context.client(config).status()))
-        .problems ?? []
-    );
-  } catch (thrown) {
-    if (thrown instanceof BrokerError && thrown.code === "not-ready") return thrown;
-    throw thrown;
-  }
+  const status = await statusOrReason(context, config, "asking the broker");
+  return status instanceof BrokerError ? status : (status.problems ?? []);
 }
 
 /** The history knows a twin by its IPv4 address. */
