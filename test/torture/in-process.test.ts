@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { testSeed } from "#test/kit/seed.ts";
 import { tortureInProcess } from "./short-run.ts";
 
-/** Half as many again as the last of the planted bugs needs to be found (`node test/torture/mutate.ts`). */
+/** Enough to find all but three of the planted bugs (`node test/torture/mutate.ts`). */
 const OPERATIONS = 12_000;
 /** Of all operations, in percent: as many meet a full pool, and as many a killed broker, at least. */
 const SHARE = 5;

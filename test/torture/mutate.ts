@@ -1,4 +1,4 @@
-// Plants bugs one by one in a copy of the tree and lets the torture run find each within the budget of the tests.
+// Plants bugs one by one in a copy of the tree and checks that each one's rule reports it.
 // node test/torture/mutate.ts [--operations n] [--only text]
 
 import { spawnSync } from "node:child_process";
@@ -30,20 +30,20 @@ const COPIED = [
   "tsconfig.json",
 ];
 const SEED = 20_261_121;
-/** A run without an end by then has found nothing, as one has that only says of a step that it did not end. */
-const LIMIT_MS = 600_000;
+/** A run that has not ended by then has found nothing. */
+const LIMIT_MS = 1_800_000;
 
 const { values } = parseArgs({
   options: {
-    operations: { type: "string", default: "40000" },
+    operations: { type: "string", default: "100000" },
     only: { type: "string", default: "" },
   },
 });
 
 interface Verdict {
-  readonly caught: boolean;
-  /** Operations until then. */
+  /** Operations until the failure. */
   readonly after: number;
+  /** Empty if the run passed. */
   readonly words: string;
 }
 
@@ -53,16 +53,22 @@ try {
   symlinkSync(join(ROOT, "node_modules"), join(folder, "node_modules"));
   const all = [...plantedInBroker, ...plantedInCore, ...plantedInJournal, ...plantedInVms];
   const planted = all.filter(({ bug }) => bug.includes(values.only));
-  for (const ofVms of new Set(planted.map((one) => plantedInVms.includes(one)))) {
-    const sound = torture(ofVms);
-    if (sound.words !== "") throw new Error(`the tree fails as it is: ${sound.words}`);
-  }
+  /** For each of the two tortures, the operations that its slowest finding needed. */
+  const needed = new Map<boolean, number>();
   for (const one of planted) {
-    const { caught, after, words } = judge(one);
+    const { after, words } = judge(one);
+    const caught = one.reportedAs.test(words);
     process.stdout.write(
-      `${caught ? "caught" : "MISSED"}  ${String(after).padStart(6)}  ${one.bug}\n${" ".repeat(16)}${words}\n`,
+      `${caught ? "caught" : "MISSED"}  ${String(after).padStart(6)}  ${one.bug}\n${" ".repeat(16)}${words.slice(0, 200)}\n`,
     );
-    if (!caught) process.exitCode = 1;
+    const ofVms = plantedInVms.includes(one);
+    if (caught) needed.set(ofVms, Math.max(after, needed.get(ofVms) ?? 0));
+    else process.exitCode = 1;
+  }
+  // A finding counts only if the same operations pass without the bug.
+  for (const [ofVms, operations] of needed) {
+    const { words } = torture(ofVms, operations + 1);
+    if (words !== "") throw new Error(`the tree fails as it is: ${words}`);
   }
 } finally {
   rmSync(folder, { recursive: true, force: true });
@@ -73,7 +79,7 @@ function judge(planted: Planted): Verdict {
   const before = edits.map(({ file }) => [file, readFileSync(join(folder, file), "utf8")] as const);
   for (const one of edits) plant(one);
   try {
-    return torture(plantedInVms.includes(planted));
+    return torture(plantedInVms.includes(planted), Number(values.operations));
   } finally {
     for (const [file, text] of before) writeFileSync(join(folder, file), text);
   }
@@ -89,8 +95,8 @@ function plant({ file, find, put }: Edit): void {
   );
 }
 
-function torture(ofVms: boolean): Verdict {
-  const wanted = ["--seed", String(SEED), "--operations", values.operations];
+function torture(ofVms: boolean, operations: number): Verdict {
+  const wanted = ["--seed", String(SEED), "--operations", String(operations)];
   // Whatever ends this process ends the run as well: a stuck one heeds no other signal.
   const { status, stdout, stderr } = spawnSync(
     "setpriv",
@@ -101,15 +107,17 @@ function torture(ofVms: boolean): Verdict {
       ...(ofVms ? ["test/torture/vms/run.ts"] : ["test/torture/in-process.ts", "--whole"]),
       ...wanted,
     ],
-    { cwd: folder, encoding: "utf8", timeout: LIMIT_MS, killSignal: "SIGKILL" },
+    {
+      cwd: folder,
+      env: { ...process.env, NODE_COMPILE_CACHE: join(folder, "compiled") },
+      encoding: "utf8",
+      timeout: LIMIT_MS,
+      killSignal: "SIGKILL",
+    },
   );
   const found = /^after (\d+) operations: (?:Error: )?(.*)$/m.exec(stdout);
   const words =
     found?.[2] ??
     (status === 0 ? "" : (stderr.split("\n").find((line) => line.includes("Error")) ?? "no end"));
-  return {
-    caught: status === 1 && !words.startsWith("no end within"),
-    after: Number(found?.[1] ?? (status === 0 ? values.operations : 0)),
-    words: words.slice(0, 200),
-  };
+  return { after: Number(found?.[1] ?? (status === 0 ? operations : 0)), words };
 }

@@ -5,6 +5,7 @@ import { type Planted, edit } from "./planted.ts";
 export const plantedInCore: readonly Planted[] = [
   {
     bug: "release by name: a DEL frees every interface of the container",
+    reportedAs: /was promised .* and the ledger has/,
     edits: [
       edit(
         "core/decide/detach.ts",
@@ -15,6 +16,7 @@ export const plantedInCore: readonly Planted[] = [
   },
   {
     bug: "release without sequence number",
+    reportedAs: /was promised .* and the ledger has/,
     edits: [
       edit(
         "core/decide/detach.ts",
@@ -25,6 +27,7 @@ export const plantedInCore: readonly Planted[] = [
   },
   {
     bug: "a late DEL frees what is newer than itself",
+    reportedAs: /was promised .* and the ledger has/,
     edits: [
       edit(
         "core/decide/detach.ts",
@@ -35,6 +38,7 @@ export const plantedInCore: readonly Planted[] = [
   },
   {
     bug: "missing tombstone",
+    reportedAs: /a late ADD .* was answered/,
     edits: [
       edit(
         "core/decide/detach.ts",
@@ -45,12 +49,14 @@ export const plantedInCore: readonly Planted[] = [
   },
   {
     bug: "tombstone for ever",
+    reportedAs: /tombstones stand for ever/,
     edits: [
       edit("core/decide/sweep.ts", 'if (record.kind === "tombstone")', "if (ended.length < 0)"),
     ],
   },
   {
     bug: "provisional freed at once: by its age, whatever lives",
+    reportedAs: /was promised .* and the ledger has/,
     edits: [
       edit(
         "core/decide/attach.ts",
@@ -66,6 +72,7 @@ export const plantedInCore: readonly Planted[] = [
   },
   {
     bug: "cooling in the wrong order: the youngest is given again first",
+    reportedAs: /had cooled longer/,
     edits: [
       edit(
         "core/decide/choose-address.ts",
@@ -76,6 +83,7 @@ export const plantedInCore: readonly Planted[] = [
   },
   {
     bug: "route kept after a release",
+    reportedAs: /the route to \S+ is nobody's/,
     edits: [
       edit(
         "core/decide/decision-draft.ts",
@@ -86,6 +94,7 @@ export const plantedInCore: readonly Planted[] = [
   },
   {
     bug: "one family leaked: a DEL frees one address of two",
+    reportedAs: /was told that it is released and holds/,
     edits: [
       edit(
         "core/decide/detach.ts",
@@ -96,6 +105,7 @@ export const plantedInCore: readonly Planted[] = [
   },
   {
     bug: "inode alone as evidence of life",
+    reportedAs: /is kept for .*, which is dead/,
     edits: [
       edit(
         "core/decide/liveness.ts",
@@ -106,6 +116,7 @@ export const plantedInCore: readonly Planted[] = [
   },
   {
     bug: "DHCP binds what somebody else holds",
+    reportedAs: /was offered \S+ which \S+ holds/,
     edits: [
       edit(
         "core/decide/guest-address.ts",
@@ -116,6 +127,7 @@ export const plantedInCore: readonly Planted[] = [
   },
   {
     bug: "a refused command keeps what it renewed, and loses what it gave up",
+    reportedAs: /was promised .* and the ledger has/,
     edits: [
       edit(
         "core/decide/undo.ts",
@@ -126,6 +138,7 @@ export const plantedInCore: readonly Planted[] = [
   },
   {
     bug: "a refused command takes the cooling address it had drawn from whom it was kept for",
+    reportedAs: /was kept for .* since the refusal/,
     edits: [
       edit(
         "core/decide/undo.ts",
@@ -136,6 +149,7 @@ export const plantedInCore: readonly Planted[] = [
   },
   {
     bug: "the order of cooling is forgotten at a reboot with a clock that was set back",
+    reportedAs: /had cooled longer/,
     edits: [
       edit(
         "core/decide/clock-step.ts",
@@ -146,6 +160,7 @@ export const plantedInCore: readonly Planted[] = [
   },
   {
     bug: "GC without its stamp: it frees what came after it",
+    reportedAs: /was promised .* and the ledger has/,
     edits: [
       edit(
         "core/decide/detach.ts",
@@ -156,6 +171,7 @@ export const plantedInCore: readonly Planted[] = [
   },
   {
     bug: "GC of the wrong network",
+    reportedAs: /was promised .* and the ledger has/,
     edits: [
       edit(
         "core/decide/detach.ts",
@@ -166,6 +182,7 @@ export const plantedInCore: readonly Planted[] = [
   },
   {
     bug: "an older DEL replaces a newer tombstone",
+    reportedAs: /a late ADD .* was answered/,
     edits: [
       edit(
         "core/decide/detach.ts",
@@ -176,6 +193,7 @@ export const plantedInCore: readonly Planted[] = [
   },
   {
     bug: "a refused REQUEST costs the guest what it has",
+    reportedAs: /was promised .* and the ledger has/,
     edits: [
       edit(
         "core/decide/vm.ts",
@@ -186,6 +204,7 @@ export const plantedInCore: readonly Planted[] = [
   },
   {
     bug: "what cools is given again while others are free",
+    reportedAs: /others were free/,
     edits: [
       edit(
         "core/decide/choose-address.ts",
@@ -196,10 +215,12 @@ export const plantedInCore: readonly Planted[] = [
   },
   {
     bug: "cooling ends too early",
+    reportedAs: /ms after it was given back/,
     edits: [edit("core/limits.ts", "COOLING_TIME = 130 * SECOND", "COOLING_TIME = 100 * SECOND")],
   },
   {
     bug: "what has expired is free at once",
+    reportedAs: /ms after it was given back/,
     edits: [
       edit(
         "core/decide/sweep.ts",
@@ -210,10 +231,12 @@ export const plantedInCore: readonly Planted[] = [
   },
   {
     bug: "a failed commit is undone in the order in which it was made",
+    reportedAs: /after a refused commit/,
     edits: [edit("core/ledger/ledger.ts", "of inverses.toReversed())", "of inverses)")],
   },
   {
     bug: "an offer stands for ever",
+    reportedAs: /offers stand for ever/,
     edits: [
       edit(
         "core/ledger/offers.ts",

@@ -5,6 +5,7 @@ import { type Planted, edit } from "./planted.ts";
 export const plantedInJournal: readonly Planted[] = [
   {
     bug: "a file given up counts with the write that failed",
+    reportedAs: /the ledger is damaged/,
     edits: [
       edit(
         "journal/open-file.ts",
@@ -20,6 +21,7 @@ export const plantedInJournal: readonly Planted[] = [
   },
   {
     bug: "a merge revives deleted keys",
+    reportedAs: /had cooled longer|is released and holds|who never asked/,
     edits: [
       edit(
         "journal/merge.ts",
@@ -30,6 +32,7 @@ export const plantedInJournal: readonly Planted[] = [
   },
   {
     bug: "what a killed process left to the kernel is not written again",
+    reportedAs: /was promised .* and the ledger has/,
     edits: [
       edit(
         "journal/writer.ts",

@@ -9,6 +9,8 @@ export interface Edit {
 
 export interface Planted {
   readonly bug: string;
+  /** The message of the rule that the bug breaks. Any other failure does not count. */
+  readonly reportedAs: RegExp;
   readonly edits: readonly Edit[];
 }
 
@@ -17,6 +19,7 @@ export const edit = (file: string, find: string, put: string): Edit => ({ file, 
 export const plantedInBroker: readonly Planted[] = [
   {
     bug: "no sync: the ledger's writes are left to the page cache",
+    reportedAs: /was promised .* and the ledger has/,
     edits: [
       edit(
         "broker/stores/ledger-store.ts",
@@ -27,6 +30,7 @@ export const plantedInBroker: readonly Planted[] = [
   },
   {
     bug: "reply before commit",
+    reportedAs: /before its route stood/,
     edits: [
       edit(
         "broker/leasing/writer.ts",
@@ -37,6 +41,7 @@ export const plantedInBroker: readonly Planted[] = [
   },
   {
     bug: "answers wait for their routes but not for the commit",
+    reportedAs: /after a refused commit/,
     edits: [
       edit(
         "broker/leasing/effect-handlers.ts",
@@ -47,10 +52,12 @@ export const plantedInBroker: readonly Planted[] = [
   },
   {
     bug: "a failed commit is not undone in memory",
+    reportedAs: /after a refused commit/,
     edits: [edit("broker/leasing/writer.ts", "this.ledger.undo(inverses);", "void inverses;")],
   },
   {
     bug: "forgotten cooling: a restart lets every address cool no longer",
+    reportedAs: /ms after it was given back/,
     edits: [
       edit(
         "broker/leasing/recovery.ts",
@@ -61,6 +68,7 @@ export const plantedInBroker: readonly Planted[] = [
   },
   {
     bug: "neighbour kept beside a deleted route",
+    reportedAs: /the neighbour \S+ is nobody's/,
     edits: [
       edit(
         "broker/linux/route-table.ts",
@@ -71,6 +79,7 @@ export const plantedInBroker: readonly Planted[] = [
   },
   {
     bug: "a spooled release is removed before it is made",
+    reportedAs: /was told that it is released and holds/,
     edits: [
       edit(
         "broker/leasing/spool-drain.ts",
@@ -81,6 +90,7 @@ export const plantedInBroker: readonly Planted[] = [
   },
   {
     bug: "a repair leaves the routes as they are",
+    reportedAs: /fsck left .*route-missing/,
     edits: [
       edit(
         "broker/reconcile/fsck.ts",
@@ -91,6 +101,7 @@ export const plantedInBroker: readonly Planted[] = [
   },
   {
     bug: "answers wait for the commit but not for their routes",
+    reportedAs: /before its route stood/,
     edits: [
       edit(
         "broker/leasing/after-commit.ts",
@@ -101,6 +112,7 @@ export const plantedInBroker: readonly Planted[] = [
   },
   {
     bug: "of two changes of one record in a group the disk keeps the first",
+    reportedAs: /was promised .* and the ledger has/,
     edits: [
       edit(
         "broker/leasing/writer.ts",
@@ -111,6 +123,7 @@ export const plantedInBroker: readonly Planted[] = [
   },
   {
     bug: "a spooled release is removed although it could not be made",
+    reportedAs: /was told that it is released and holds/,
     edits: [
       edit(
         "broker/leasing/spool-drain.ts",
@@ -121,6 +134,7 @@ export const plantedInBroker: readonly Planted[] = [
   },
   {
     bug: "a spooled DEL counts as begun when it is read",
+    reportedAs: /was promised .* and the ledger has/,
     edits: [
       edit(
         "broker/start/assemble.ts",

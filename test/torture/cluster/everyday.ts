@@ -13,6 +13,7 @@ import { readNodes } from "#cluster/read-nodes.ts";
 import { pauseReclaim, resumeReclaim } from "#cluster/reclaim/pause.ts";
 import { settle } from "#cluster/settle.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
+import { deaths } from "./deaths.ts";
 import { HELD, type Verdict, edit, isClosed, nodeOf, unless } from "./event-kit.ts";
 import { fencing } from "./fencing.ts";
 import type { Everyday, Step } from "./plan.ts";
@@ -220,4 +221,5 @@ export const everyday: Record<Everyday, (step: Step, world: World) => Verdict> =
   },
 
   ...fencing,
+  ...deaths,
 };

@@ -1,4 +1,4 @@
-// Plants bugs one by one in the program that the tortured nodes run, and sees whether a rule is broken. As root.
+// Plants bugs one by one in the program that the tortured nodes run, and checks that each one's rule reports it. As root.
 // node test/torture/cluster/find-planted.ts [--steps n] [--only pattern] [--seed n] [--jobs n]
 
 import { join } from "node:path";
@@ -15,6 +15,12 @@ const LANE = join(import.meta.dirname, "../../setup/lane.sh");
 const LOCAL = join(import.meta.dirname, "local-nodes.ts");
 /** Of a plan for one bug: milliseconds between two steps, and steps. */
 const [GAP, ROUND] = ["2500", "12"];
+/** Another failure may end a run before the bug's own rule is broken. The next run has the next seed. */
+const MOST_RUNS = 3;
+/** Lines of such a failure that are printed. */
+const SHOWN = 12;
+/** An exception is no report of a rule. */
+const THROWN = /^\w*Error: /;
 
 const { values } = parseArgs({
   options: {
@@ -34,23 +40,38 @@ await Promise.all(
 );
 
 async function find(planted: PlantedInCluster): Promise<void> {
-  const begun = performance.now();
   const program = await buildPlanted(planted);
-  const { troubles } = planted;
-  const both = ["--seed", values.seed, "--steps", values.steps];
-  const own = ["--rounds", join(program, "../rounds.jsonl"), "--failure", `${program}.failure`];
+  for (let run = 0; run < MOST_RUNS; run++) {
+    const begun = performance.now();
+    const failures = await torture(planted, program, Number(values.seed) + run);
+    const rule = failures.find((line) => planted.reportedAs.test(line) && !THROWN.test(line));
+    const isLast = failures.length === 0 || run + 1 === MOST_RUNS;
+    const verdict = rule !== undefined ? "found " : isLast ? "MISSED" : "again ";
+    const seconds = Math.round((performance.now() - begun) / 1_000);
+    const why = rule ?? failures.slice(0, SHOWN).join("\n        ");
+    process.stdout.write(`${verdict}  ${planted.bug} (${seconds} s)\n        ${why}\n`);
+    if (verdict === "MISSED") process.exitCode = 1;
+    if (verdict !== "again ") return;
+  }
+}
+
+/** Returns the lines of the run's failure, or none if it passed. */
+async function torture(
+  { troubles }: PlantedInCluster,
+  program: string,
+  seed: number,
+): Promise<readonly string[]> {
+  const both = ["--seed", String(seed), "--steps", values.steps];
+  const rounds = join(program, `../rounds-${seed}.jsonl`);
+  const own = ["--rounds", rounds, "--failure", `${program}.failure-${seed}`];
   const short = ["--least", "0", "--whole", "--impatient", "--gap", GAP, "--round", ROUND];
   const words =
     troubles === "local" ? [LOCAL] : [LONG, ...own, ...short, "--kinds", troubles.join(",")];
   const { code, stdout, stderr } = await start([LANE, process.execPath, ...words, ...both], {
     env: { TORTURE_PROGRAM: program, NODE_COMPILE_CACHE: join(program, "../compiled") },
   }).exited;
-  const rule = /^seed .*\n(.*)$/m.exec(stdout)?.[1] ?? "";
-  // That something else went wrong is no proof that a rule sees the bug.
-  const isFound = code === 1 && rule !== "" && !/^\w*Error: /.test(rule);
-  const seconds = Math.round((performance.now() - begun) / 1_000);
-  process.stdout.write(
-    `${isFound ? "found " : "MISSED"}  ${planted.bug} (${seconds} s)\n        ${rule || stderr}\n`,
+  if (code === 0) return [];
+  return (/^seed .*\n([^]*)/m.exec(stdout)?.[1] ?? `Error: exit code ${code}\n${stderr}`).split(
+    "\n",
   );
-  if (!isFound) process.exitCode = 1;
 }

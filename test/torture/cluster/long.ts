@@ -152,9 +152,9 @@ function exitWhenBroken({ history }: World, seed: number): Disposable {
   let before: readonly string[] = [];
   return setInterval(() => {
     const now = violationsOf(history.events);
-    const lasting = now.find((one) => before.includes(one));
+    const lasting = now.filter((one) => before.includes(one)).join("\n");
     before = now;
-    if (lasting !== undefined)
+    if (lasting !== "")
       process.stdout.write(`seed ${seed}, during a round:\n${lasting}\n`, () => process.exit(1));
   }, LASTING);
 }

@@ -24,7 +24,7 @@ const MOST_LOOKS = 400;
 const MAX_ENTRIES = 10_000;
 const LOOK_EVERY = 500;
 /** What a broker says of itself when its machine has to be set up anew (docs/node-failure.md). */
-const LOST = /forgotten or replaced|is reclaiming the subnet/;
+export const LOST = /forgotten or replaced|is reclaiming the subnet/;
 /** What it says where its block is another machine's in the store. */
 const OWN_BLOCK = /overlaps \S+ of node (\S+) \(epoch (\d+)\)/;
 

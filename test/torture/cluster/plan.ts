@@ -40,6 +40,9 @@ const EVERYDAY = [
   "restarted while cut off",
   "leader deposed",
   "replaced machine returns",
+  "two machines die",
+  "given-up machine returns",
+  "dead node taken over",
 ] as const;
 export type Everyday = (typeof EVERYDAY)[number];
 export const isEveryday = (kind: string): kind is Everyday => EVERYDAY.some((one) => one === kind);

@@ -12,6 +12,7 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   {
     bug: "a node that is cut off fences itself too late",
     troubles: ["restarted while cut off"],
+    reportedAs: /it allocates after its fence|and had promised/,
     edits: [
       edit(
         "broker/cluster/self-fence.ts",
@@ -23,6 +24,7 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   {
     bug: "the promise to fence is forgotten by a restart",
     troubles: ["restarted while cut off"],
+    reportedAs: /it allocates after a restart|and had promised/,
     edits: [
       edit("broker/cluster/self-fence.ts", "let seconds = before?.seconds ?? 0", "let seconds = 0"),
     ],
@@ -30,6 +32,7 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   {
     bug: "the clock of another boot is believed",
     troubles: ["restarted while cut off"],
+    reportedAs: /it allocates after a boot|and had promised/,
     edits: [
       edit(
         "broker/cluster/self-fence.ts",
@@ -40,7 +43,8 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   },
   {
     bug: "nobody waits until a dead node has fenced itself",
-    troubles: ["machine off"],
+    troubles: ["two machines die"],
+    reportedAs: /before it had fenced itself/,
     edits: [
       edit(
         "core/cluster/reclaim.ts",
@@ -51,7 +55,8 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   },
   {
     bug: "addresses are free before the cloud has shown that they are gone",
-    troubles: ["machine off"],
+    troubles: ["two machines die"],
+    reportedAs: /was freed while \S+ had it in the cloud/,
     edits: [
       edit(
         "core/cluster/reclaim.ts",
@@ -63,6 +68,7 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   {
     bug: "a machine that runs is taken for dead",
     troubles: ["restarted while cut off"],
+    reportedAs: /while its machine ran/,
     edits: [
       edit(
         "provision/gke/remote-instances.ts",
@@ -74,6 +80,7 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   {
     bug: "a reclaimer that leads no more goes on",
     troubles: ["leader deposed"],
+    reportedAs: /by a reclaimer that leads no more|by somebody who did not lead/,
     edits: [
       edit("cluster/reclaim/transitions.ts", "[...this.#own, ...conditions]", "[...conditions]"),
       edit("cluster/reclaim/lead.ts", "view.leader?.revision !== leadership.token.is", "false"),
@@ -82,6 +89,7 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   {
     bug: "a subnet is freed while one of its addresses is attached to another machine",
     troubles: ["forgotten during a move"],
+    reportedAs: /is free, and still attached|was freed while \S+ had it in the cloud/,
     edits: [
       edit(
         "cluster/reclaim/free-by-hand.ts",
@@ -93,16 +101,19 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   {
     bug: "a known node writes over the new owner of its block",
     troubles: ["block given twice"],
+    reportedAs: /allocates from another node's block|got \S+, which \S+ had/,
     edits: [edit("core/cluster/membership.ts", "other.node !== node", "other.epoch < 0")],
   },
   {
     bug: "the brake is off by one",
-    troubles: ["machine off"],
+    troubles: ["two machines die"],
+    reportedAs: /nodes were silent together/,
     edits: [edit("core/cluster/brake.ts", "silent >= 2", "silent > 2")],
   },
   {
     bug: "epochs are not compared: who was replaced is a member again",
     troubles: ["replaced machine returns"],
+    reportedAs: /it is a member again|went back from epoch/,
     edits: [
       edit(
         "core/cluster/membership.ts",
@@ -113,7 +124,8 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   },
   {
     bug: "a node that was given up registers as if nothing had been",
-    troubles: ["machine off"],
+    troubles: ["given-up machine returns"],
+    reportedAs: /a member again (during its reclaim|while its addresses)/,
     edits: [
       edit(
         "core/cluster/membership.ts",
@@ -125,6 +137,7 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   {
     bug: "leases are told of by whoever was the member once",
     troubles: ["node stands still", "cut in both directions"],
+    reportedAs: /when it was the member no more/,
     edits: [
       edit(
         "broker/cluster/lease-mirror.ts",
@@ -136,6 +149,7 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   {
     bug: "a write to the store that failed is forgotten",
     troubles: ["cut in both directions", "member of the store killed"],
+    reportedAs: /the store lacks|only the store has/,
     edits: [
       // Whoever registers again compares everything, which makes up for it.
       edit("broker/cluster/member-loops.ts", "options.mirror.restart();", ""),
@@ -148,7 +162,8 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   },
   {
     bug: "a way back ends before the block is free",
-    troubles: ["machine off"],
+    troubles: ["two machines die"],
+    reportedAs: /was left behind/,
     edits: [
       edit(
         "cluster/forget-node.ts",
@@ -160,6 +175,7 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   {
     bug: "growth releases a leased block",
     troubles: ["store put back"],
+    reportedAs: /gave back \S+, where/,
     edits: [
       edit(
         "core/holdings/use.ts",
@@ -171,6 +187,7 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   {
     bug: "a block's addresses are given before the cloud has it",
     troubles: ["store put back"],
+    reportedAs: /which its cloud had taken from it/,
     edits: [
       edit(
         "broker/addresses/attach.ts",
@@ -182,11 +199,13 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   {
     bug: "an address that moves arrives without its alias range",
     troubles: ["address moves"],
+    reportedAs: /before the cloud had attached it/,
     edits: [edit("core/cluster/move.ts", 'if (seen.isGiven) return "accept"', 'return "accept"')],
   },
   {
     bug: "an heir does not wait until the dead node has fenced itself",
-    troubles: ["machine off"],
+    troubles: ["dead node taken over"],
+    reportedAs: /before it had fenced itself/,
     edits: [
       edit(
         "core/cluster/takeover.ts",
@@ -198,6 +217,7 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   {
     bug: "a migrated VM is not told its new gateway's MAC",
     troubles: "local",
+    reportedAs: /does not reach/,
     edits: [
       edit("broker/start/move-ports.ts", "if (portOf(mac) === port)", "if (portOf(mac) === -port)"),
     ],
@@ -205,6 +225,7 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   {
     bug: "the old node keeps the lease of an address that has moved",
     troubles: "local",
+    reportedAs: /is leased on \S+ and on/,
     edits: [
       edit(
         "core/decide/hand-over.ts",

@@ -2,6 +2,7 @@
 
 import { clashes, doubled, notItsOwn, unfenced } from "./gift-rules.ts";
 import type { Event } from "./history.ts";
+import { acceptedTooSoon } from "./move-rules.ts";
 import { backwards, restless } from "./peace-rules.ts";
 import { wrongChanges } from "./store-rules.ts";
 import { timelineOf } from "./timeline.ts";
@@ -14,6 +15,7 @@ export function violationsOf(history: readonly Event[]): readonly string[] {
     ...notItsOwn(history, timeline),
     ...unfenced(history, timeline),
     ...wrongChanges(history, timeline),
+    ...acceptedTooSoon(timeline),
     ...restless(history, timeline),
     ...backwards(history),
   ];

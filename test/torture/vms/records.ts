@@ -250,8 +250,12 @@ export async function runRecordEpisode(
           partners.add(`${nameOf(port)} . ${nameOf(other.port)}`);
       }
     }
-    assert.deepEqual(host.kernel.sets.get("cocoon-net addresses"), addresses);
-    assert.deepEqual(host.kernel.sets.get("cocoon-net-dhcp partners"), partners);
+    assert.deepEqual(host.kernel.sets.get("cocoon-net addresses"), addresses, "the set addresses");
+    assert.deepEqual(
+      host.kernel.sets.get("cocoon-net-dhcp partners"),
+      partners,
+      "the set partners",
+    );
     broker.checkTwins();
   }
 
