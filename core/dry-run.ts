@@ -9,7 +9,7 @@ const isDryRunKey = (key: string): boolean => /^[-_. ]*dry[-_. ]*run$/i.test(key
 
 /** Only a clear "no" counts as one. A key without a value asks for a dry run. */
 export const asksDryRun = (entries: Iterable<Entry>): boolean =>
-  Iterator.from(entries).some(([key, value]) => isDryRunKey(key) && !isNo(value));
+  [...entries].some(([key, value]) => isDryRunKey(key) && !isNo(value));
 
 const isNo = (value: unknown): boolean =>
   typeof value === "string"

@@ -108,8 +108,8 @@ export function findRoute(method: string, target: string): RouteMatch {
 
 /** What stands in the place of `{ip}` or `{name}`; empty for a path without one; undefined when the path is another. */
 function argumentOf(pattern: string, path: string): string | undefined {
-  const [before = "", behind] = pattern.split(/\{\w+\}/);
-  if (behind === undefined) return pattern === path ? "" : undefined;
+  if (!pattern.includes("{")) return pattern === path ? "" : undefined;
+  const [before = "", behind = ""] = pattern.split(/\{\w+\}/);
   if (!path.startsWith(before) || !path.endsWith(behind)) return undefined;
   const argument = path.slice(before.length, path.length - behind.length);
   if (argument === "" || argument.includes("/")) return undefined;

@@ -13,6 +13,12 @@ const PERIOD = 15 * SECOND;
 const QUIET = 0.01;
 /** Looks in a row at which nobody called until what was done before is cleared away. */
 const QUIET_LOOKS = 2;
+/**
+ * Maglev compiles sooner, and the young generation grows in one step and is collected by one thread. An ADD then takes a quarter
+ * less processor time, for 12 MiB under load. The first VMs would each pay 2 ms for the compiler, so the flags wait for a pod.
+ */
+const POD_FLAGS =
+  "--invocation-count-for-maglev=100 --minimum-invocations-after-ic-update=30 --semi-space-growth-factor=4 --no-parallel-scavenge";
 
 export interface MemoryKeeperOptions {
   /** Collects all garbage and gives free pages back to the system. */
@@ -43,7 +49,7 @@ export function createMemoryKeeper(options: MemoryKeeperOptions): Task {
 }
 
 /** The keeper of this process. `trimHeap` gives back what V8 does not hold: buffers, Node's own. */
-export function processMemoryKeeper(trimHeap: () => void): Task {
+export function processMemoryKeeper(trimHeap: () => void, firstPod: Promise<void>): Task {
   const keeper = createMemoryKeeper({
     collect() {
       collect();
@@ -58,6 +64,7 @@ export function processMemoryKeeper(trimHeap: () => void): Task {
       // invalidates the code caches, so it waits until the start has loaded its modules.
       await pause(SECOND / 4, signal);
       setFlagsFromString("--no-turbofan");
+      void firstPod.then(() => setFlagsFromString(POD_FLAGS));
       await keeper.run(signal);
     },
   };

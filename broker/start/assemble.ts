@@ -143,9 +143,7 @@ export function createServices(options: ServicesOptions): Services {
     effects,
     trouble,
     emit: (event) =>
-      event.event === "lease.bound" && event.owner.kind === "guest"
-        ? telemetry.recordSoon(event)
-        : telemetry.record(event),
+      event.event === "lease.bound" ? telemetry.recordSoon(event) : telemetry.record(event),
     beforeCommit: (inverses) => staleFlows.beforeCommit(inverses),
     committed(cause, changes, milliseconds, inverses) {
       telemetry.metrics.commit("ok", changes.length, milliseconds / 1_000);

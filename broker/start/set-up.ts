@@ -85,7 +85,7 @@ export async function setUp(host: Host): Promise<ReadyNode> {
     followCocoon(host),
     statics,
     ...followVmRecords(host, membership),
-    processMemoryKeeper(trimHeap),
+    processMemoryKeeper(trimHeap, firstPod(host)),
     ...(network.uplinks === undefined ? [] : [network.uplinks]),
     network.peerRoutes,
     ...cluster.tasks,
@@ -163,4 +163,12 @@ const followCocoon = ({ config, services, health, telemetry }: Host): Task =>
       telemetry.log.warn(`${report.what}: ${why}`);
     },
     recovered: () => health.clear("cocoon-daemon"),
+  });
+
+/** Resolves when a pod gets an address. */
+const firstPod = ({ telemetry }: Host): Promise<void> =>
+  new Promise((resolve) => {
+    telemetry.subscribe((_recorded, event) => {
+      if (event.event === "lease.bound" && event.owner.kind === "container") resolve();
+    });
   });

@@ -12,7 +12,7 @@ import { type Metrics, createMetrics } from "./metrics.ts";
 
 /** Events kept in memory for `why` and for those who begin to read events. */
 export const RECENT_EVENTS = 4_096;
-/** How long the events of VMs that boot together wait. A crash loses their log lines. */
+/** How long the events of VMs or pods that start together wait. A crash loses their log lines. */
 const BURST_DELAY: Millis = 100;
 
 /** The pod or VM that an event is about. */
