@@ -83,7 +83,7 @@ export class Grants {
     const { table, leases, options } = this.#bridge;
     const { ledger, pool } = options;
     const count = this.#grants.sources.length + this.#grants.routers.length;
-    if (this.vms === NONE && count + ledger.reservations.size === 0) return;
+    if (this.vms === NONE && count === 0 && ledger.reservations.floating().next().done) return;
     const macsOf = macsOfVm.bind(undefined, ledger);
     const site = { ledger, table, leases, macsOf, isOfPool: isOfPool.bind(undefined, pool) };
     const vms = grantedVms(site, this.#grants);

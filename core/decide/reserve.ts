@@ -11,7 +11,7 @@ import {
   isOfGuest,
 } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
-import { type Change, putReservation, reservationKey } from "#core/ledger/record.ts";
+import { type Change, putReservation, putUse, reservationKey } from "#core/ledger/record.ts";
 import {
   type Reservation,
   type ReservationHolder,
@@ -63,7 +63,7 @@ export function recordUse(
   owner: Owner,
 ): readonly Change[] {
   if (reservation?.ip !== ip || reservation.lastUser === userOf(owner)) return [];
-  return [putReservation({ ...reservation, lastUser: userOf(owner) })];
+  return [putUse(reservation, userOf(owner))];
 }
 
 /** A label ends with its lease. The reservation of that name remembers the MAC, which may ask again at once. */

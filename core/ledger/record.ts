@@ -39,8 +39,9 @@ declare const brand: unique symbol;
 /** `<kind> <name>`; at most 400 bytes: parsers bound every part. */
 export type RecordKey = string & { readonly [brand]: "RecordKey" };
 
+/** `isUseOnly`: of a reservation, only `lastUser` changes. */
 export type Change =
-  | { readonly op: "put"; readonly record: LedgerRecord }
+  | { readonly op: "put"; readonly record: LedgerRecord; readonly isUseOnly?: true }
   | { readonly op: "delete"; readonly key: RecordKey };
 
 export function recordKey(record: LedgerRecord): RecordKey {
@@ -90,13 +91,18 @@ export const putReservation = (reservation: Reservation): Change => ({
   op: "put",
   record: { kind: "reservation", reservation },
 });
+export const putUse = (reservation: Reservation, lastUser: string): Change => ({
+  op: "put",
+  record: { kind: "reservation", reservation: { ...reservation, lastUser } },
+  isUseOnly: true,
+});
 export const putLease = (lease: Lease): Change => ({ op: "put", record: { kind: "lease", lease } });
 export const deleteLease = (ip: Ip): Change => ({ op: "delete", key: leaseKey(ip) });
 
-/** Whether the change concerns a reservation or a VM record. */
+/** Whether the change concerns a reservation or a VM record. Callers then read all records, so a mere use does not count. */
 export const concernsVmRecord = (change: Change): boolean =>
   change.op === "put"
-    ? change.record.kind === "reservation" || change.record.kind === "vm"
+    ? (change.record.kind === "reservation" && !change.isUseOnly) || change.record.kind === "vm"
     : change.key.startsWith("cursor reserved:");
 
 /** Whether the change adds, alters or ends a lease. */
