@@ -1,7 +1,13 @@
 // A simulated VM that keeps its address and its ARP cache when its tap changes, as in a live migration.
 
 import { setTimeout as delay } from "node:timers/promises";
-import { type Mac, ip as asIp, ipv4ToUint, macToBytes } from "#core/address/address.ts";
+import {
+  type Mac,
+  ip as asIp,
+  ipv4ToUint,
+  macFromBytes,
+  macToBytes,
+} from "#core/address/address.ts";
 import { openVms } from "./guest-wire.ts";
 import { type BridgeLocation, type Tap, openTap } from "./tap.ts";
 import { WAIT_LIMIT_MS } from "./wait-for.ts";
@@ -28,6 +34,8 @@ export function announce(tap: Tap, mac: Mac): void {
 
 export interface RunningVm extends Disposable {
   readonly ip: string;
+  /** Its tap and its ARP cache, for the report of a failure. */
+  describe(): string;
   /** Opens a tap there, and announces the VM. The old tap stays open until the result is disposed. */
   resumeOn(node: BridgeLocation): Disposable;
   /** Pings through the cached gateway, `every` so many milliseconds, until an answer comes. False after `limit` without one. */
@@ -68,6 +76,8 @@ export async function runVm(node: BridgeLocation, mac: Mac, fixed?: string): Pro
 
   return {
     ip,
+    describe: () =>
+      `${ip} (${mac}) on ${tap.name}, gateway ${gatewayMac ? macFromBytes(gatewayMac) : "unknown"}`,
     resumeOn(next) {
       const old = port;
       port = tap = openTap(next);

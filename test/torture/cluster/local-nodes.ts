@@ -6,6 +6,7 @@ import { parseArgs } from "node:util";
 import { testSeed } from "#test/kit/seed.ts";
 import { randomFrom } from "#test/torture/random.ts";
 import { leaveMachineNetwork } from "#test/setup/own-network.ts";
+import { writeEvidence } from "./local-evidence.ts";
 import { makePeace, requireOneHolder } from "./local-rules.ts";
 import { SITUATIONS } from "./local-situations.ts";
 import { Broken, makeWorld } from "./local-world.ts";
@@ -54,13 +55,7 @@ try {
   process.stdout.write(
     `seed ${seed}, in "${current}", after ${JSON.stringify(counts)}:\n${thrown instanceof Broken ? thrown.message : String(thrown)}\n`,
   );
-  for (const node of world.pods.keys())
-    process.stderr.write(`${node.name}:\n${(await node.tryCocoonNet("status")).stdout}`);
-  for (const { nics, node } of world.vms)
-    for (const { ip } of nics)
-      process.stderr.write((await node.tryCocoonNet("why", ip, "--cluster")).stdout);
-  for (const { name, broker } of world.nodes)
-    process.stderr.write(`${name}:\n${broker.logs().slice(-20_000)}\n`);
+  await writeEvidence(world);
   process.exitCode = 1;
 } finally {
   stop.abort();

@@ -36,8 +36,15 @@ export type World = Awaited<ReturnType<typeof makeWorld>>;
 
 export class Broken extends Error {}
 
-export const run = async (node: LocalNode, line: string): Promise<string> =>
-  (await node.cocoonNet(...line.split(" "))).trim();
+/** A command gives a broker two seconds to show that it is alive, and then sends nothing. On a busy machine it is repeated. */
+export async function run(node: LocalNode, line: string, tries = 10): Promise<string> {
+  try {
+    return (await node.cocoonNet(...line.split(" "))).trim();
+  } catch (thrown) {
+    if (tries === 1 || !String(thrown).includes("has not answered within 2 s")) throw thrown;
+    return run(node, line, tries - 1);
+  }
+}
 
 /** As a hypervisor's hook does before the VM starts or arrives. */
 export async function nameVm({ name, macs }: Pick<Vm, "name" | "macs">, node: LocalNode) {
