@@ -209,6 +209,6 @@ function silentMachine(about: About): NodeMachine {
 
 function tellOnce({ tell }: Leadership, memory: Memory, event: ReclaimEvent): void {
   const text = JSON.stringify(event);
-  if (memory.told !== text) tell(event);
-  memory.told = text;
+  if (memory.told?.[event.event] !== text) tell(event);
+  memory.told = { ...memory.told, [event.event]: text };
 }
