@@ -6,7 +6,7 @@
 
 import type { Ip } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
-import type { DeleteFlows } from "#core/flow.ts";
+import type { DeleteFlows, Flow } from "#core/flow.ts";
 import { type Holding, isSameHolder, wasInUse } from "#core/ledger/same-holder.ts";
 import type { Lease } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
@@ -25,6 +25,9 @@ const PERIOD = 5 * SECOND;
 const LEAD_TIME = 2 * PERIOD;
 /** In a full pool, this many of the next cooling addresses share one pass. */
 const MAX_AHEAD = 256;
+/** VMs that arrive within this time share a pass, and have read their new gateway's MAC by then. */
+const SETTLE: Millis = 100;
+const TCP = 6;
 
 /** For each decision of a commit, the changes that would undo it. */
 type Inverses = readonly (readonly Change[])[];
@@ -47,6 +50,8 @@ export class StaleFlows implements Task {
   readonly #stale = new Map<Ip, Holding>();
   /** The addresses of each running background pass. */
   readonly #running = new Set<Set<Ip>>();
+  /** See {@link restartFlows}. */
+  readonly #arrived = new Set<Ip>();
   /** Until the first pass, any free address may have flows from before this process. */
   #isFirstPassDone = false;
   /** Allocations do not wait for a kernel that refuses. The task keeps trying, and `status` warns. */
@@ -57,6 +62,7 @@ export class StaleFlows implements Task {
     this.#options = options;
     this.#keeper = createKeeper({
       name: this.name,
+      settle: SETTLE,
       ...whileItLasts(options.trouble, "conntrack"),
       look: () => this.#cleanDue(),
     });
@@ -106,6 +112,15 @@ export class StaleFlows implements Task {
     if (wasIdle && this.#stale.size > 0) this.#keeper.touch();
   }
 
+  /**
+   * Call it when a migrated VM has been sent its gateway's new MAC. The bridge flooded its frames to the old MAC, so conntrack
+   * recorded those flows without NAT. They would stay untranslated for as long as they send.
+   */
+  restartFlows(ip: Ip): void {
+    this.#arrived.add(ip);
+    this.#keeper.touch();
+  }
+
   #hasOthersFlows(lease: Lease, before: Lease | undefined): boolean {
     if (before?.state === "leased")
       return (
@@ -148,7 +163,13 @@ export class StaleFlows implements Task {
       ledger.lease(ip) === undefined &&
       ledger.reservations.at(ip) === undefined &&
       isOfPool(pool, ip);
+    const arrived = new Set(this.#arrived);
+    this.#arrived.clear();
     try {
+      if (arrived.size > 0)
+        await this.#options.deleteFlows(
+          (flow) => arrived.has(flow.original.source) && mayLackNat(flow),
+        );
       if (!this.#isFirstPassDone) await this.#clean(due, isUnused);
       else if (due.length > 0) await this.#clean(due);
     } catch (thrown) {
@@ -187,6 +208,12 @@ export class StaleFlows implements Task {
     this.#keeper.touch();
   }
 }
+
+/** A TCP connection that works would not survive a change of its source address. */
+const mayLackNat = ({ original, reply, replied }: Flow): boolean =>
+  reply.destination === original.source &&
+  reply.source === original.destination &&
+  (original.protocol !== TCP || replied === false);
 
 /** The record that each changed address had before the commit. */
 function leasesBefore(inverses: Inverses): ReadonlyMap<Ip, Lease | undefined> {

@@ -1,5 +1,6 @@
 // Gives a cluster's moves their view of the bridge, and corrects the ARP caches that a move outdates.
 
+import { setImmediate } from "node:timers/promises";
 import {
   type Ip,
   type Mac,
@@ -9,6 +10,7 @@ import {
 } from "#core/address/address.ts";
 import { BoundedMap } from "#core/bounded-map.ts";
 import { isOfContainer } from "#core/ledger/lease.ts";
+import { oneAtATime } from "#core/one-at-a-time.ts";
 import type { Millis } from "#core/time.ts";
 import type { MovePorts } from "#broker/moves/move-ports.ts";
 import type { PortKernel } from "#broker/node/port-kernel.ts";
@@ -33,7 +35,7 @@ function twice(send: () => void): void {
 }
 
 export function movePorts(
-  { bridge, guards }: Pick<Services, "bridge" | "guards">,
+  { bridge, guards, staleFlows }: Pick<Services, "bridge" | "guards" | "staleFlows">,
   kernel: Pick<PortKernel, "sendArpReply" | "learnedPort">,
 ): MovePorts {
   const { table, links } = bridge;
@@ -43,6 +45,8 @@ export function movePorts(
   const sources = new BoundedMap<string, Sighting>(LIMIT);
   /** VMs that have not used their moved address yet. */
   const arrivals = new BoundedMap<Mac, { readonly ip: Ip; readonly gateway: Ip }>(LIMIT);
+
+  const inTurn = oneAtATime();
 
   const isOn = (port: number | undefined, sent: Sighting | undefined): sent is Sighting =>
     sent !== undefined && sent.port === port && table.facts(port)?.epoch === sent.epoch;
@@ -70,9 +74,14 @@ export function movePorts(
     const { ip, gateway } = arrival;
     const base = ipv4ToUint(ip) - (ipv4ToUint(ip) % 256);
     const neighbours = Array.from({ length: 256 }, (_, host) => ipv4FromUint(base + host));
-    const others = [...new Set([gateway, ...neighbours])].filter((other) => other !== ip);
+    const tell = (others: readonly Ip[]): void => {
+      if (portOf(mac) === port) for (const one of others) if (one !== ip) announce(port, one, mac);
+    };
     twice(() => {
-      if (portOf(mac) === port) for (const other of others) announce(port, other, mac);
+      tell([gateway]);
+      // These take milliseconds, for which the gateways of other arriving VMs must not wait.
+      void inTurn(() => setImmediate().then(() => tell(neighbours)));
+      staleFlows.restartFlows(ip);
     });
   }
 
@@ -141,6 +150,13 @@ export function movePorts(
       }),
     arrived(mac, ip, gateway) {
       arrivals.set(mac, { ip, gateway });
+      // Its next frame would place it too, but a VM that has been sending has used up its port's share of the log.
+      const sent = senders.get(mac);
+      if (isOn(portOf(mac), sent) && bridge.leases.holds(mac, ip)) {
+        if (guards.ports.claim(sent.port, mac).kind !== "refused")
+          guards.ports.place(sent.port, mac);
+        queueMicrotask(() => guards.ports.sync());
+      }
       introduce(mac);
     },
   };
