@@ -88,11 +88,16 @@ test.each(oneOf(Object.keys(centralServers)))("%s: no move is repeated", async (
   await one.broker.start();
   using stale = await runVm(one, mac(3));
   expect([other.ip, stale.ip]).toEqual([twice, twice]);
+  await one.cocoonNet("reserve", twice, "--mac", mac(3));
   await store.start();
   for (const node of nodes)
     await expect.poll(() => status(node)).toContain(`${twice} is in use on this node and on`);
   stale[Symbol.dispose]();
   await one.cocoonNet("leases", "--forget", twice);
+  // The reservation keeps the conflict, so not even its VM gets the address.
+  expect(await vms.boot(mac(3))).not.toBe(twice);
+  expect(await status(one)).toContain(`${twice} is in use on this node and on`);
+  await one.cocoonNet("reserve", "--remove", twice);
   for (const node of nodes) await expect.poll(() => status(node)).not.toContain(`${twice} is in`);
   await expect.poll(() => one.via(twice)).toBe("192.0.2.12");
   expect(await other.reaches(ROUTER)).toBe(true);
