@@ -41,10 +41,18 @@ async function boot(vm: Vm, node: LocalNode): Promise<void> {
   }
 }
 
+async function awaitCopy(node: LocalNode, ip: string): Promise<void> {
+  const copies = async () => (await node.tryCocoonNet("leases", "--cluster")).stdout;
+  const line = new RegExp(`^(?=.*\\b${ip} )(?=.*${node.name})`, "m");
+  await until(async () => line.test(await copies()), `the store lacks ${ip} on ${node.name}`);
+}
+
 /** Returns a node that had VMs, when its session has ended. */
 async function loseHost(world: World): Promise<LocalNode> {
   const { node } = world.random.pick(world.vms);
-  await delay(COPIED);
+  const copied = delay(COPIED);
+  for (const { ip } of world.vmsOn(node).flatMap(({ nics }) => nics)) await awaitCopy(node, ip);
+  await copied;
   await node.broker.kill();
   await world.powerOff(node);
   await world.awaitSilence(node, world.otherThan(node));
@@ -181,9 +189,7 @@ export const SITUATIONS: Record<string, Situation> = {
     await store.start();
     for (const { node, nics } of moved)
       for (const { ip } of nics) {
-        const why = async () => (await node.tryCocoonNet("leases", "--cluster")).stdout;
-        const line = new RegExp(`^(?=.*\\b${ip} )(?=.*${node.name})`, "m");
-        await until(async () => line.test(await why()), `the store lacks ${ip} on ${node.name}`);
+        await awaitCopy(node, ip);
         if (!(await leased(node)).has(ip)) throw new Broken(`${node.name} gave ${ip} up`);
       }
   },
