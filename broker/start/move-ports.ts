@@ -28,6 +28,13 @@ interface Sighting {
   readonly since: Millis;
 }
 
+interface Arrival {
+  readonly ip: Ip;
+  readonly gateway: Ip;
+  /** The port that got the last announcements. */
+  announced?: Pick<Sighting, "port" | "epoch">;
+}
+
 /** Nothing acknowledges an announcement, and a VM that has just resumed may miss one. */
 function twice(send: () => void): void {
   send();
@@ -43,12 +50,15 @@ export function movePorts(
   const senders = new BoundedMap<Mac, Sighting>(LIMIT);
   /** The same by `MAC IP`, for frames with a source address. */
   const sources = new BoundedMap<string, Sighting>(LIMIT);
-  /** VMs that have not used their moved address yet. */
-  const arrivals = new BoundedMap<Mac, { readonly ip: Ip; readonly gateway: Ip }>(LIMIT);
+  /** VMs whose address has moved here. A VM may change its port before it reads an announcement, so each new port gets them. */
+  const arrivals = new BoundedMap<Mac, Arrival>(LIMIT);
 
   const inTurn = oneAtATime();
 
-  const isOn = (port: number | undefined, sent: Sighting | undefined): sent is Sighting =>
+  const isOn = <Seen extends Pick<Sighting, "port" | "epoch">>(
+    port: number | undefined,
+    sent: Seen | undefined,
+  ): sent is Seen =>
     sent !== undefined && sent.port === port && table.facts(port)?.epoch === sent.epoch;
 
   function portOf(mac: Mac): number | undefined {
@@ -68,10 +78,12 @@ export function movePorts(
   /** The VM knows its gateway, and through proxy ARP its neighbours, by the old bridge's MAC. Those of its /24 are corrected. */
   function introduce(mac: Mac): void {
     const arrival = arrivals.get(mac);
-    const port = arrival && portOf(mac);
-    if (arrival === undefined || port === undefined) return;
-    arrivals.delete(mac);
-    const { ip, gateway } = arrival;
+    if (arrival === undefined) return;
+    const { ip, gateway, announced } = arrival;
+    if (announced !== undefined && !bridge.leases.holds(mac, ip)) return void arrivals.delete(mac);
+    const port = portOf(mac);
+    if (port === undefined || isOn(port, announced)) return;
+    arrival.announced = { port, epoch: table.facts(port)?.epoch };
     const base = ipv4ToUint(ip) - (ipv4ToUint(ip) % 256);
     const neighbours = Array.from({ length: 256 }, (_, host) => ipv4FromUint(base + host));
     const tell = (others: readonly Ip[]): void => {
