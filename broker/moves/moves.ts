@@ -39,7 +39,7 @@ const SILENT: Millis = 30 * SECOND;
 const LATE: Millis = 10 * MINUTE;
 
 /** Moves that take their steps together. They share the writes of pool.json, the ledger and the store. */
-const AT_ONCE = 32;
+const AT_ONCE = 128;
 
 /** No membership's fence. */
 const OUTDATED: Condition = { key: "", is: "absent" };
@@ -216,8 +216,12 @@ export function createMoves(options: MovesOptions): Moves {
           options.tell({ event: "address.left", ip, to: move.to.node });
         }
       } else if (move.step === "accepting" && isSame(move.to, own)) {
+        if (move.refused !== "") return;
+        // No node has released a dead node's address. A restored store may have lost that a third node has it.
+        const isUnconfirmed = move.orphan !== undefined && move.held !== true;
+        const isTaken = isUnconfirmed && (await isHosted(options.link, ip, move.home));
         // Until this stands it may be sent elsewhere, and nothing here may know of it.
-        await record({ ...move, step: "arriving" });
+        await record(isTaken ? { ...move, refused: HOSTED } : { ...move, step: "arriving" });
       } else if (move.step === "arriving" && isSame(move.to, own)) {
         if (!(await accept(ip, move))) arriving.push(ip);
         else if ((await make(arrivalChanges(central, ip, await inPoolFile(ip, isHome)))).made) {
