@@ -2,9 +2,12 @@
 
 import { randomUUID } from "node:crypto";
 import { setImmediate } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
 import type { CentralStore } from "./central-store.ts";
 import {
+  type Condition,
   type Entry,
+  type KeyChange,
   MAX_OPERATIONS,
   MAX_TRANSACTION,
   type Outcome,
@@ -23,8 +26,8 @@ export function batched(central: CentralStore): CentralStore {
   const joined = made.get(central) ?? {
     ...central,
     store: {
-      get: inBatches(fitsRead, (reads) => readAll(store, reads)),
-      transaction: inBatches(fitsTransaction, (transactions) => makeAll(store, transactions)),
+      get: inBatches(() => reads(store)),
+      transaction: inBatches(() => transactions(store)),
       range: (prefix, options) => store.range(prefix, options),
       watch: (prefix, from, signal) => store.watch(prefix, from, signal),
       session: (seconds, renewWithin) => store.session(seconds, renewWithin),
@@ -35,72 +38,101 @@ export function batched(central: CentralStore): CentralStore {
   return joined;
 }
 
-/** One round of batches runs at a time. Requests that arrive meanwhile share the next. Each caller has one request waiting. */
+interface Batch<Request, Answer> {
+  /** False where the request needs another batch. The first one always fits. */
+  add(request: Request): boolean;
+  /** The first call sends the batch. */
+  answer(request: Request): Promise<Answer>;
+}
+
+/**
+ * One round of batches runs at a time. Requests that arrive meanwhile share the next. Each caller has one request waiting. A round's
+ * callers get their answers together, so that they also share the disk writes that follow.
+ */
 function inBatches<Request, Answer>(
-  fits: (batch: readonly Request[], next: Request) => boolean,
-  send: (batch: readonly Request[]) => readonly Promise<Answer>[],
+  open: () => Batch<Request, Answer>,
 ): (request: Request) => Promise<Answer> {
-  type Batch = { requests: Request[]; resolvers: ((answer: Promise<Answer>) => void)[] };
-  let waiting: Batch[] = [];
+  const waiting: { send(): Promise<Answer>; resolve(answer: Promise<Answer>): void }[] = [];
+  let batch = open();
   let last: Promise<unknown> = Promise.resolve();
 
   async function round(): Promise<void> {
     await setImmediate();
-    const batches = waiting;
-    waiting = [];
-    const answers = batches.flatMap(({ requests, resolvers }) =>
-      send(requests).map((answer, at) => (resolvers[at]?.(answer), answer)),
-    );
-    await Promise.allSettled(answers);
+    batch = open();
+    const sent = waiting.splice(0).map((caller) => ({ caller, answer: caller.send() }));
+    await Promise.allSettled(sent.map(({ answer }) => answer));
+    for (const { caller, answer } of sent) caller.resolve(answer);
   }
 
   return (request) =>
     new Promise((resolve) => {
       if (waiting.length === 0) last = last.then(round);
-      const batch = waiting.at(-1);
-      if (batch === undefined || !fits(batch.requests, request))
-        return void waiting.push({ requests: [request], resolvers: [resolve] });
-      batch.requests.push(request);
-      batch.resolvers.push(resolve);
+      while (!batch.add(request)) batch = open();
+      const own = batch;
+      waiting.push({ send: () => own.answer(request), resolve });
     });
 }
 
-type Read = readonly string[];
-
-/** Every backend reads this many keys at one revision. */
-const fitsRead = (batch: readonly Read[], next: Read): boolean =>
-  new Set([...batch, next].flat()).size <= MAX_OPERATIONS;
-
-function readAll(store: Store, reads: readonly Read[]): Promise<(Entry | undefined)[]>[] {
-  const keys = [...new Set(reads.flat())];
-  const found = store
-    .get(keys)
-    .then((entries) => new Map(keys.map((key, at) => [key, entries[at]])));
-  return reads.map((read) => found.then((entries) => read.map((key) => entries.get(key))));
+/** Every backend reads {@link MAX_OPERATIONS} keys at one revision. */
+function reads(store: Store): Batch<readonly string[], readonly (Entry | undefined)[]> {
+  const keys = new Set<string>();
+  let found: Promise<ReadonlyMap<string | undefined, Entry | undefined>> | undefined;
+  return {
+    add(next) {
+      const added = next.filter((key) => !keys.has(key));
+      if (keys.size > 0 && keys.size + added.length > MAX_OPERATIONS) return false;
+      for (const key of added) keys.add(key);
+      return true;
+    },
+    async answer(own) {
+      const entries = await (found ??= store
+        .get([...keys])
+        .then((all) => new Map(all.map((entry) => [entry?.key, entry]))));
+      return own.map((key) => entries.get(key));
+    },
+  };
 }
 
-/** Transactions may share a condition, but none may depend on a key that another changes. */
-function fitsTransaction(batch: readonly Transaction[], next: Transaction): boolean {
-  const conditions = batch.flatMap((one) => one.conditions);
-  const changes = batch.flatMap((one) => one.changes);
-  const isUsed = (key: string, by: readonly { key: string }[]) => by.some((one) => one.key === key);
-  const all = [...changes, ...next.changes];
-  return (
-    conditions.length + next.conditions.length <= MAX_OPERATIONS &&
-    all.length <= MAX_OPERATIONS &&
-    all.reduce((sum, { value = "" }) => sum + Buffer.byteLength(value), 0) <= MAX_TRANSACTION &&
-    !next.changes.some(({ key }) => isUsed(key, changes) || isUsed(key, conditions)) &&
-    !next.conditions.some(({ key }) => isUsed(key, changes))
-  );
+/** Transactions may share a condition, and a change on which none of them depends. None may depend on a key that another changes. */
+function transactions(store: Store): Batch<Transaction, Outcome> {
+  const conditions = new Map<string, Condition>();
+  const changes = new Map<string, KeyChange>();
+  const all: Transaction[] = [];
+  let bytes = 0;
+  let together: Promise<Outcome> | undefined;
+  return {
+    add(next) {
+      const size = next.changes.reduce((sum, { value = "" }) => sum + Buffer.byteLength(value), 0);
+      const fits =
+        fitInto(conditions, next.conditions) &&
+        fitInto(changes, next.changes) &&
+        bytes + size <= MAX_TRANSACTION &&
+        !next.changes.some(({ key }) => conditions.has(key)) &&
+        !next.conditions.some(({ key }) => changes.has(key));
+      if (!fits && all.length > 0) return false;
+      for (const one of next.conditions) conditions.set(one.key, one);
+      for (const one of next.changes) changes.set(one.key, one);
+      bytes += size;
+      return all.push(next) > 0;
+    },
+    async answer(one) {
+      if (all.length === 1) return store.transaction(one);
+      const outcome = await (together ??= store.transaction({
+        id: randomUUID(),
+        conditions: [...conditions.values()],
+        changes: [...changes.values()],
+      }));
+      // One failed condition must not stop the others.
+      return outcome.made ? outcome : store.transaction(one);
+    },
+  };
 }
 
-function makeAll(store: Store, batch: readonly Transaction[]): Promise<Outcome>[] {
-  if (batch.length === 1) return batch.map((one) => store.transaction(one));
-  const together = store.transaction({
-    id: randomUUID(),
-    conditions: batch.flatMap(({ conditions }) => conditions),
-    changes: batch.flatMap(({ changes }) => changes),
-  });
-  // One failed condition must not stop the others.
-  return batch.map((one) => together.then((all) => (all.made ? all : store.transaction(one))));
+/** Each operation must be new, or the same as the one that its key has. */
+function fitInto<Operation extends { readonly key: string }>(
+  known: ReadonlyMap<string, Operation>,
+  operations: readonly Operation[],
+): boolean {
+  const others = operations.filter((one) => !isDeepStrictEqual(known.get(one.key), one));
+  return known.size + others.length <= MAX_OPERATIONS && !others.some(({ key }) => known.has(key));
 }

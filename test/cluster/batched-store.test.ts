@@ -36,6 +36,26 @@ test("100 transactions and 100 reads take two requests each", async () => {
   expect(reads).toBe(2);
 });
 
+test("transactions share a change that is the same in all, and no other", async () => {
+  await using cluster = await smallCluster();
+  const { store } = batched(cluster.central);
+  const marking = (key: string, value: string): Transaction => ({
+    ...create(key),
+    changes: [...create(key).changes, { key: "/mark", value }],
+  });
+  const same = await Promise.all(
+    KEYS.slice(0, 50).map((key) => store.transaction(marking(key, "same"))),
+  );
+  expect(new Set(same.map((one) => one.made && one.revision))).toEqual(
+    new Set([(await store.get(["/mark"]))[0]!.revision]),
+  );
+  const others = await Promise.all(["/a", "/b"].map((key) => store.transaction(marking(key, key))));
+  expect(new Set(others.map((one) => one.made && one.revision)).size).toBe(2);
+  // Equal rivals depend on the key that they change.
+  const rivals = await Promise.all([1, 2].map(() => store.transaction(create("/c"))));
+  expect(rivals.filter(({ made }) => made)).toHaveLength(1);
+});
+
 test("a failed condition stops only its own transaction, and one of two rivals wins", async () => {
   await using cluster = await smallCluster();
   const { store } = batched(cluster.central);
