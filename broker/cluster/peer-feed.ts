@@ -1,5 +1,6 @@
 // Records this node's address in the store, and turns the other nodes' blocks and addresses into the list of peers.
 
+import { isDeepStrictEqual } from "node:util";
 import {
   type Prefix,
   containsIp,
@@ -72,10 +73,13 @@ export function feedPeers(
       config?.routes === true ? [keys.recovery, keys.allDisputes, keys.peers(), keys.blocks()] : [],
     parse: ({ value }) => value,
     take(entries, keys, config) {
+      const before = [parents, followed, prefix];
       [parents, followed] = [config?.parents, entries.get(keys.peers(options.node))];
       prefix = config && clusterPrefixOf(config);
       if (config !== undefined) options.ipv6?.take(config);
-      publisher.touch();
+      // The publisher reads all of the host's links, and the routes of a move would wait for that.
+      const isSame = isDeepStrictEqual(before, [parents, followed, prefix]);
+      if (followed === undefined || !isSame) publisher.touch();
       // Routes stay as they are while the store is empty, and while running nodes restore their blocks to a new cluster.
       if (config === undefined || entries.has(keys.recovery)) return;
       if (!config.routes) return options.set(undefined);

@@ -24,8 +24,8 @@ import { isVirtual } from "./node-address.ts";
 import { type SendEchoes, createRouteProbes } from "./route-probes.ts";
 import { probeReports, unroutedReports } from "./unrouted-reports.ts";
 
-/** Between two looks for one kind of cause. A new list does not wait for the looks that the kernel's changes have caused. */
-const REST: Millis = SECOND / 4;
+/** Between two looks for one kind of cause. Migrated VMs wait for a new list, so it does not wait for the kernel's changes. */
+const REST = { host: SECOND / 4, list: SECOND / 10 } as const;
 /** The kernel reports every change, so this only repeats a failed write of the file. */
 const PERIOD: Millis = 5 * MINUTE;
 const NO_PEERS: PeerList = { ranges: [], peers: [] };
@@ -72,8 +72,8 @@ export interface PeerRoutes extends Task {
   onRanges(listener: () => void): void;
 }
 
-/** Touches the keeper at once, and then at most once in {@link REST}. */
-function throttled(keeper: Keeper): () => void {
+/** Touches the keeper at once, and then at most once in `rest`. */
+function throttled(keeper: Keeper, rest: Millis): () => void {
   let [isResting, isDue] = [false, false];
   return function touch() {
     isDue = isResting;
@@ -83,7 +83,7 @@ function throttled(keeper: Keeper): () => void {
     setTimeout(() => {
       isResting = false;
       if (isDue) touch();
-    }, REST).unref();
+    }, rest).unref();
   };
 }
 
@@ -154,8 +154,8 @@ export async function openPeerRoutes(
     const wanted = list;
     if (!isKnown || (wanted === undefined && !mayHaveRoutes)) return;
     mayHaveRoutes = true;
-    if (wanted !== undefined) await persist(peerFileText(wanted));
-    const host = await port.observe();
+    const persisted = wanted && persist(peerFileText(wanted));
+    const host = await port.observe().finally(() => persisted);
     const [all, served] = [wanted ?? NO_PEERS, options.own()];
     const [peers, own] = [listOf(4, all), only(4, served)];
     const ipv6 = await planIpv6(all, only(6, served), host);
@@ -201,7 +201,7 @@ export async function openPeerRoutes(
     trouble: ({ message }) => health.warn(FAILED, problemOf(FAILED, { why: message })),
     recovered: () => health.clear(FAILED),
   });
-  const [onHostChange, onList] = [throttled(keeper), throttled(keeper)];
+  const [onHostChange, onList] = [throttled(keeper, REST.host), throttled(keeper, REST.list)];
   await keeper.begin(signal);
   return {
     name: keeper.name,
