@@ -45,10 +45,11 @@ export interface AddressStepOptions extends TakeVmOptions {
 }
 
 /** The node to which an address is to go. */
-interface Target {
+export interface Target {
   /** Why this node cannot route an address there. */
-  unreachable(): Promise<string | undefined> | undefined;
-  takesRecords(): Promise<boolean>;
+  readonly noRoute: string | undefined;
+  /** An earlier release would lose the VM's record, so this node keeps it. */
+  readonly takesRecords: boolean;
 }
 
 export function addressSteps(options: AddressStepOptions) {
@@ -80,9 +81,8 @@ export function addressSteps(options: AddressStepOptions) {
   /** What the move's record gets. Undefined: the pool as it is served has the address still. */
   async function release(ip: Ip, move: Move, target: Target): Promise<Partial<Move> | undefined> {
     const { follows, wakes } = move;
-    const noRoute = await target.unreachable();
-    const carried = carriedWith(ledger, ip, ledger.lease(ip)?.mac);
-    const vm = carried && (await target.takesRecords()) ? carried : undefined;
+    const { noRoute, takesRecords } = target;
+    const vm = takesRecords ? carriedWith(ledger, ip, ledger.lease(ip)?.mac) : undefined;
     const lease = ledger.lease(ip);
     const onPort = lease?.state === "leased" ? await ports.macOnPort(lease) : undefined;
     let home = move.home;

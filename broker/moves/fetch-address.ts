@@ -11,7 +11,7 @@ import type { CloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import { within } from "#io/wait.ts";
 import type { Joined } from "#broker/cluster/joined.ts";
 
-/** Between two looks at what the other node has done. */
+/** Between two looks at a move of whose end nobody has told. */
 const PERIOD: Millis = SECOND / 10;
 const LONGEST_PERIOD: Millis = 3 * SECOND;
 /** The old node has this long to let go. A VM that runs has no other address to take. */
@@ -26,6 +26,8 @@ export interface FetchOptions {
   readonly isCloud: boolean;
   readonly joined: () => Pick<Joined, "central" | "ended"> | undefined;
   readonly openHands: () => CloudHands & Disposable;
+  /** Takes a listener for the moves that may have ended. */
+  readonly onEnd?: (listener: (ip: Ip) => void) => void;
   /** Never steps back. */
   readonly now: () => Millis;
 }
@@ -34,19 +36,29 @@ type Outcome = Promise<BrokerError | undefined>;
 /** Resolves when the address is served here or on the node `to`, or with the reason why the VM should wait no longer. */
 export type FetchAddress = (ip: Ip, claim: Claim & { readonly to?: string }) => Outcome;
 
+interface Running {
+  readonly done: Outcome;
+  isReleased: boolean;
+  news?: AbortController;
+}
+
 export function addressFetcher(options: FetchOptions): FetchAddress {
   const { node, now, isCloud } = options;
   const lanes = Array.from({ length: IN_CLOUD_AT_ONCE }, oneAtATime);
   let count = 0;
 
   /** A move may outlast the VM's wait. The next try joins it. */
-  const running = new Map<Ip, { readonly done: Outcome; isReleased: boolean }>();
+  const running = new Map<Ip, Running>();
+  options.onEnd?.((ip) => running.get(ip)?.news?.abort("ended"));
 
   function begin(
     { central, ended: signal }: Pick<Joined, "central" | "ended">,
     ip: Ip,
     claim: Claim,
-  ) {
+  ): Running {
+    const { promise: done, resolve } = Promise.withResolvers<BrokerError | undefined>();
+    const state: Running = { done, isReleased: false };
+    running.set(ip, state);
     const move = async (): Promise<undefined> => {
       using hands = options.openHands();
       await moveAddress(
@@ -59,17 +71,15 @@ export function addressFetcher(options: FetchOptions): FetchAddress {
           get period() {
             return Math.min(PERIOD * running.size ** 2, LONGEST_PERIOD);
           },
+          news: () => (state.news = new AbortController()).signal,
           releaseLimit: claim.follows === undefined ? RELEASE.starting : RELEASE.running,
           began: (step) => void (state.isReleased = step !== "releasing"),
         },
         { ip, to: node, ...claim },
       );
     };
-    const done: Outcome = move()
-      .catch(toBrokerError)
-      .finally(() => running.delete(ip));
-    const state = { done, isReleased: false };
-    running.set(ip, state);
+    const outcome = move().catch(toBrokerError);
+    resolve(outcome.finally(() => running.delete(ip)));
     return state;
   }
 

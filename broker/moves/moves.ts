@@ -21,7 +21,7 @@ import type { Member } from "#cluster/registration.ts";
 import { type Condition, type KeyChange, MAX_PAGE } from "#cluster/store.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
 import { within } from "#io/wait.ts";
-import { type AddressStepOptions, addressSteps } from "./address-steps.ts";
+import { type AddressStepOptions, type Target, addressSteps } from "./address-steps.ts";
 import { isHosted } from "#broker/cluster/link-checks.ts";
 import { type OwnInCloud, compareAddresses, fetchMissing } from "./moved-addresses.ts";
 import { answerRepair, repairsHere } from "./repair-store.ts";
@@ -72,6 +72,8 @@ export interface Moves {
   comingFor(mac: Mac): Ip | undefined;
   /** Whether another node had asked for an address at the last look. */
   isAsked(): boolean;
+  /** Sets the one listener for moves to this node that have arrived or were refused. */
+  onEnd(listener: (ip: Ip) => void): void;
 }
 
 export function createMoves(options: MovesOptions): Moves {
@@ -85,6 +87,7 @@ export function createMoves(options: MovesOptions): Moves {
   let compared: Condition | undefined;
   let missing: readonly Ip[] = [];
   let isAsked = false;
+  let ended: ((ip: Ip) => void) | undefined;
   let contested: ReadonlySet<Ip> = new Set();
 
   /** What others own by now is given to nobody here; what nobody has comes back. */
@@ -114,6 +117,18 @@ export function createMoves(options: MovesOptions): Moves {
     options.missing?.(missing);
   }
 
+  async function readTarget(central: CentralStore, to: string): Promise<Target> {
+    const [noRoute, [session]] = await Promise.all([
+      options.unreachable?.(central, to),
+      central.store.get([central.keys.sessions(to)]),
+    ]);
+    const { features = [] } = valueIn(session, readSession) ?? {};
+    return {
+      noRoute,
+      takesRecords: to !== node && features.includes("vm-records" satisfies Feature),
+    };
+  }
+
   /** A pool.json that this process has compared before is no old copy. Neither is one whose VM runs here. */
   const ownWithoutCloud: OwnInCloud = async (ips) =>
     new Set(ips.filter((ip) => compared !== undefined || isInUse(ip)));
@@ -126,6 +141,7 @@ export function createMoves(options: MovesOptions): Moves {
   return {
     comingFor: (mac) => awaited.get(mac),
     isAsked: () => isAsked,
+    onEnd: (listener) => void (ended = listener),
     // Neither an init that waits for a person nor a cloud that does not answer may cost the node its membership.
     look: (central, member) =>
       step(central, member).catch((thrown: unknown) => {
@@ -157,6 +173,7 @@ export function createMoves(options: MovesOptions): Moves {
     isAsked = moves.some(
       ({ move }) => move.step === "releasing" && move.refused === "" && isSame(move.from, own),
     );
+    for (const { ip, move } of moves) if (move.refused !== "") ended?.(ip);
     // One that was refused ends with that, also when nobody is left to end it.
     const coming = moves.filter(
       ({ move }) => isSame(move.to, own) && move.refused === "" && move.repair !== "taken",
@@ -177,6 +194,13 @@ export function createMoves(options: MovesOptions): Moves {
     let due: Millis | undefined = isFirst ? SOON : undefined;
     // All arrivals share one set-up, so that many VMs can migrate at once.
     const arriving: Ip[] = [];
+    // Moves to one node share what is read about it, and so stay in step for the writes that follow.
+    const targets = new Map<string, Promise<Target>>();
+    function targetOf({ to }: Move): Promise<Target> {
+      const target = targets.get(to.node) ?? readTarget(shared, to.node);
+      targets.set(to.node, target);
+      return target;
+    }
     async function advance({ ip, entry, move }: KnownMove): Promise<void> {
       const conditions = [fence, { key: entry.key, is: entry.revision }];
       const make = (changes: readonly KeyChange[]) =>
@@ -197,7 +221,7 @@ export function createMoves(options: MovesOptions): Moves {
       else if (isLeaving && isSame(move.to, own) && (await inPoolFile(ip, hasAddress)))
         await make([{ key: entry.key }]);
       else if (isLeaving && move.refused === "" && needsHolder(move)) {
-        const file = await readPool();
+        const [file] = await Promise.all([readPool(), targetOf(move)]);
         const refused = file.away.includes(ip) ? LOST : "it is not an address of its pool";
         const next = hasAddress(holdingsOf(file), ip) ? { held: true } : { refused };
         await record({ ...move, ...next });
@@ -205,10 +229,7 @@ export function createMoves(options: MovesOptions): Moves {
         const done =
           isSame(move.to, own) && (await isHosted(options.link, ip, move.home))
             ? { refused: HOSTED }
-            : await release(ip, move, {
-                unreachable: () => options.unreachable?.(shared, move.to.node),
-                takesRecords: async () => !isSame(move.to, own) && takesRecords(shared, move),
-              });
+            : await release(ip, move, await targetOf(move));
         if (done === undefined) due ??= SOON;
         else if (done.refused !== undefined) await record({ ...move, ...done });
         else if ((await make(leavingChanges(central, ip, { ...move, ...done }))).made) {
@@ -227,6 +248,7 @@ export function createMoves(options: MovesOptions): Moves {
         else if ((await make(arrivalChanges(central, ip, await inPoolFile(ip, isHome)))).made) {
           awaited = new Map([...awaited].filter(([, other]) => other !== ip));
           options.tell({ event: "address.arrived", ip, from: move.from.node });
+          ended?.(ip);
         }
       }
     }
@@ -257,12 +279,6 @@ function needsHolder(move: Move): boolean {
   if (move.held === true) return false;
   if (isClaimed(move)) return true;
   return move.places.length === 0 && (!isSame(move.from, move.to) || move.lease !== undefined);
-}
-
-/** An earlier release would lose the VM's record, so this node keeps it. */
-async function takesRecords({ store, keys }: CentralStore, { to }: Move): Promise<boolean> {
-  const [session] = await store.get([keys.sessions(to.node)]);
-  return valueIn(session, readSession)?.features?.includes("vm-records" satisfies Feature) === true;
 }
 
 /** In the node's own block it needs no block of its own. */

@@ -82,16 +82,22 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
         `the reservation of ${ip} on ${old} has ended: this node has its block now`,
       ),
   });
-  const inCloud = isCloud(recorded.platform);
-  const fetch = addressFetcher({ node, isCloud: inCloud, joined, now, openHands: openCloudHands });
-  const returns = returnsOf(host, parts, fetch);
-  const moves = ownMoves(host, parts, departures, (event) => {
+  const moves: Moves = ownMoves(host, parts, departures, (event) => {
     if (event.event === "address.arrived") returns.note(event.ip);
     if (event.event === "address.left") departures.extend();
     names.touch();
     orphans.touch();
     for (const [ip] of failures) if (isOwn(ip)) failures.delete(ip);
   });
+  const fetch = addressFetcher({
+    node,
+    isCloud: isCloud(recorded.platform),
+    joined,
+    now,
+    openHands: openCloudHands,
+    onEnd: (listener) => moves.onEnd(listener),
+  });
+  const returns = returnsOf(host, parts, fetch);
   const awaitsNames = (): boolean =>
     names.elsewhere().some(() => true) ||
     orphans.elsewhere().some(({ name }) => name !== undefined);

@@ -23,21 +23,21 @@ export interface MoveOrder extends Claim {
   readonly to: string;
 }
 
-/** Throws what stands in the way; nothing has changed then. */
+/** True where it has just asked a living node to let go. Throws what stands in the way; nothing has changed then. */
 export async function beginMove(
   central: CentralStore,
   hands: Pick<CloudHands, "look">,
   order: MoveOrder,
   signal: AbortSignal,
   tries = TRIES,
-): Promise<void> {
+): Promise<boolean> {
   signal.throwIfAborted();
   const { ip, to } = order;
   const { store, keys } = central;
   const seen = withoutRefusal(await seeAddress(central, ip, to));
   const found = planMove(seen);
   if ("refused" in found) throw refusal(found.refused, ip, to, seen);
-  if (found.plan === "go-on" || seen.to === undefined) return;
+  if (found.plan === "go-on" || seen.to === undefined) return false;
   const from = seen.from ?? seen.to;
   const orphan = isClaimed(order) && !namesOrphan(order, seen) ? undefined : seen.orphan;
   if (isClaimed(order)) requireCheck(ip, seen, from, orphan !== undefined);
@@ -59,7 +59,7 @@ export async function beginMove(
       ? [{ key: keys.moves(ip), value: JSON.stringify(next) }]
       : leavingChanges(central, ip, next),
   );
-  if (outcome.made) return;
+  if (outcome.made) return next.step === "releasing" && from.isAlive && !from.isOver;
   // A node took its next step in this moment, or is gone.
   if (tries > 1) return beginMove(central, hands, order, signal, tries - 1);
   throw new BrokerError("stale-call", `${ip} or ${to} kept changing during the command`, {

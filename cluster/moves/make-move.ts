@@ -1,6 +1,5 @@
 // Makes the part of a move that is made in the cloud, and waits for the nodes' part. Cut off anywhere, it is made again and goes on.
 
-import { setTimeout as delay } from "node:timers/promises";
 import type { Ip } from "#core/address/address.ts";
 import { type MoveAction, isSame, nextMoveAction } from "#core/cluster/move.ts";
 import { BrokerError } from "#core/errors.ts";
@@ -8,6 +7,7 @@ import { MINUTE, type Millis } from "#core/time.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { settle } from "#cluster/settle.ts";
 import type { Condition, KeyChange } from "#cluster/store.ts";
+import { pause } from "#io/wait.ts";
 import { type MoveOrder, beginMove } from "./begin-move.ts";
 import { type CloudPart, give, holdersOf, isRouted, takeAway } from "./cloud-part.ts";
 import { type Move, leavingChanges } from "./move-record.ts";
@@ -24,6 +24,8 @@ export interface MoveOptions extends CloudPart {
   readonly now: () => Millis;
   /** Between two looks at what a node has done. */
   readonly period: Millis;
+  /** Called before each look. Its signal brings the next look forward. */
+  readonly news?: () => AbortSignal;
   /** How long the node that has the address may take to let go. */
   readonly releaseLimit?: Millis;
   /** Told of each step that begins. */
@@ -34,7 +36,9 @@ export interface MoveOptions extends CloudPart {
  * Resolves when the new node serves the address, and the cloud brings it there. Throws what stopped it: the same order goes on from there.
  */
 export async function moveAddress(options: MoveOptions, order: MoveOrder): Promise<void> {
-  await beginMove(options.central, options.hands, order, options.signal);
+  const news = options.news?.();
+  const isAsked = await beginMove(options.central, options.hands, order, options.signal);
+  if (isAsked && news !== undefined) await rest(options, news);
   await finishMove(options, order);
 }
 
@@ -46,6 +50,7 @@ export async function finishMove(options: MoveOptions, order: MoveOrder): Promis
   let told = 0;
   for (;;) {
     signal.throwIfAborted();
+    const news = options.news?.();
     const seen = await seeAddress(central, order.ip, order.to);
     const { move, to } = seen;
     if (move === undefined) {
@@ -70,9 +75,12 @@ export async function finishMove(options: MoveOptions, order: MoveOrder): Promis
     if (action !== "wait") await make(options, order.ip, seen, move, action);
     else if (now() - since > ((step === "releasing" && options.releaseLimit) || NODE_LIMIT))
       throw await giveUp(central, order.ip, seen, move);
-    else await delay(options.period, undefined, { signal });
+    else await rest(options, news);
   }
 }
+
+const rest = ({ period, signal }: MoveOptions, news: AbortSignal | undefined): Promise<void> =>
+  pause(period, news === undefined ? signal : AbortSignal.any([signal, news]));
 
 /** Each look asks the cloud anew: what it shows is what counts, not what was asked of it. */
 async function nextAction(

@@ -12,6 +12,7 @@ import { type FollowOptions, createFollower } from "#broker/moves/follow-guests.
 import { createPublisher } from "#broker/cluster/publisher.ts";
 import type { Keeper } from "#broker/keeper.ts";
 import { poolOf } from "#broker/setup/node-pool.ts";
+import { moveAddress } from "#cluster/moves/make-move.ts";
 import { seeAddress } from "#cluster/moves/move-view.ts";
 import { moveBetween } from "#cluster/moves/new-move.ts";
 import { settle } from "#cluster/settle.ts";
@@ -80,6 +81,29 @@ test.each([
   await expect.poll(() => world.failures).toEqual([expect.stringContaining(reason)]);
   expect(world.follower.bring({ mac: GUEST })).toBeUndefined();
   expectGuestOn(world, ONE);
+});
+
+test("news of a refusal ends the wait between two looks", async () => {
+  await using world = await start();
+  world.one.guests.add(GUEST);
+  let news = new AbortController();
+  const moving = moveAddress(
+    {
+      central: world,
+      hands: world.hands,
+      signal: new AbortController().signal,
+      now: () => 0,
+      period: HOUR,
+      news: () => (news = new AbortController()).signal,
+      began: () => undefined,
+    },
+    { ip: ADDRESS, to: TWO, follows: GUEST },
+  );
+  await waitFor(async () => Boolean((await seeAddress(world, ADDRESS, TWO)).move?.refused), {
+    what: "the refusal",
+  });
+  news.abort();
+  await expect(moving).rejects.toThrow("is still there");
 });
 
 test.each(["after", "during"])("a departure %s a refused try is followed at once", async (when) => {
