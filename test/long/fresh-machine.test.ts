@@ -12,8 +12,12 @@ const CHECKOUT = resolve(import.meta.dirname, "../..");
 /** Not in root's home: some tests run as another user, who may not look in there. */
 const CLONE = "/srv/cocoon-net";
 const LIMIT_MS = 3_600_000;
+/** The new /proc covers the root's read-only one, and packages' scripts must not change the machine's kernel settings. */
+const READ_ONLY_SETTINGS = 'mount --bind -o ro /proc/sys/kernel /proc/sys/kernel; exec "$@"';
 /** A process space of its own: what a command leaves running ends with it. */
-const OWN_PROCESSES = "unshare --pid --fork --kill-child --mount-proc".split(" ");
+const OWN_PROCESSES = "unshare --pid --fork --kill-child --mount-proc sh -ec"
+  .split(" ")
+  .concat(READ_ONLY_SETTINGS, "sh");
 const LAST_WORDS = 4_000;
 
 type Command = readonly [line: string, ending: RegExp];
