@@ -39,6 +39,9 @@ export const realPackets = (link: string): string => `ip link set ${link} gso_ma
 export const shell = (namespace: NetworkNamespace, script: string): Promise<string> =>
   namespace.exec(["sh", "-ec", script]);
 
+/** Asks for 90 s. With -n, udhcpc would give up after three REQUESTs, whatever -t says. */
+export const UDHCPC = "timeout 90 udhcpc -fq -t 90 -T 1 -A 1";
+
 /** Disposing is a power cut: the broker is not told. */
 export type Guest = AsyncDisposable & {
   readonly station: Station;
@@ -157,7 +160,7 @@ async function configureVm(
   await shell(
     guest,
     `ip link set eth1 address ${SECOND_MAC} mtu $(cat /sys/class/net/eth0/mtu)
-    udhcpc -i eth1 -fnq -t 90 -T 1 -r ${further.address} -s /bin/true
+    ${UDHCPC} -i eth1 -r ${further.address} -s /bin/true
     ip address add ${further.address}/24 dev eth1
     sysctl -qw net.ipv4.conf.all.rp_filter=0 net.ipv4.conf.eth0.rp_filter=0 net.ipv4.conf.eth1.rp_filter=0`,
   );
@@ -209,8 +212,5 @@ set -- $staticroutes
 while [ $# -gt 1 ]; do ip route replace "$1" via "$2"; shift 2; done
 `;
   await writeFile(script, text, { mode: 0o755 });
-  await shell(
-    guest,
-    `udhcpc -i eth0 -fnq -t 90 -T 1 -O mtu -O staticroutes -r ${end.address} -s ${script}`,
-  );
+  await shell(guest, `${UDHCPC} -i eth0 -O mtu -O staticroutes -r ${end.address} -s ${script}`);
 }
