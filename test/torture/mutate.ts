@@ -30,6 +30,8 @@ const COPIED = [
   "tsconfig.json",
 ];
 const SEED = 20_261_121;
+/** Another failure may end a run before the bug's own rule is broken. The next run has the next seed. */
+const MOST_RUNS = 12;
 /** A run that has not ended by then has found nothing. */
 const LIMIT_MS = 1_800_000;
 
@@ -39,6 +41,12 @@ const { values } = parseArgs({
     only: { type: "string", default: "" },
   },
 });
+
+interface Run {
+  readonly ofVms: boolean;
+  readonly seed: number;
+  readonly operations: number;
+}
 
 interface Verdict {
   /** Operations until the failure. */
@@ -53,33 +61,44 @@ try {
   symlinkSync(join(ROOT, "node_modules"), join(folder, "node_modules"));
   const all = [...plantedInBroker, ...plantedInCore, ...plantedInJournal, ...plantedInVms];
   const planted = all.filter(({ bug }) => bug.includes(values.only));
-  /** For each of the two tortures, the operations that its slowest finding needed. */
-  const needed = new Map<boolean, number>();
+  /** For each torture and seed, the run of its slowest finding. */
+  const slowest = new Map<string, Run>();
   for (const one of planted) {
-    const { after, words } = judge(one);
-    const caught = one.reportedAs.test(words);
-    process.stdout.write(
-      `${caught ? "caught" : "MISSED"}  ${String(after).padStart(6)}  ${one.bug}\n${" ".repeat(16)}${words.slice(0, 200)}\n`,
-    );
-    const ofVms = plantedInVms.includes(one);
-    if (caught) needed.set(ofVms, Math.max(after, needed.get(ofVms) ?? 0));
-    else process.exitCode = 1;
+    const run = find(one);
+    const key = `${run?.ofVms} ${run?.seed}`;
+    if (run === undefined) process.exitCode = 1;
+    else if (run.operations > (slowest.get(key)?.operations ?? 0)) slowest.set(key, run);
   }
   // A finding counts only if the same operations pass without the bug.
-  for (const [ofVms, operations] of needed) {
-    const { words } = torture(ofVms, operations + 1);
+  for (const run of slowest.values()) {
+    const { words } = torture(run);
     if (words !== "") throw new Error(`the tree fails as it is: ${words}`);
   }
 } finally {
   rmSync(folder, { recursive: true, force: true });
 }
 
-function judge(planted: Planted): Verdict {
+/** Returns the run in which the bug's rule was broken. */
+function find(planted: Planted): Run | undefined {
+  const ofVms = plantedInVms.includes(planted);
+  for (let seed = SEED; ; seed++) {
+    const { after, words } = judge(planted, { ofVms, seed, operations: Number(values.operations) });
+    const isLast = words === "" || seed + 1 === SEED + MOST_RUNS;
+    const verdict = planted.reportedAs.test(words) ? "caught" : isLast ? "MISSED" : "again ";
+    process.stdout.write(
+      `${verdict}  ${String(after).padStart(6)}  ${planted.bug}\n${" ".repeat(16)}${words.slice(0, 200)}\n`,
+    );
+    if (verdict === "caught") return { ofVms, seed, operations: after + 1 };
+    if (verdict === "MISSED") return undefined;
+  }
+}
+
+function judge(planted: Planted, run: Run): Verdict {
   const { edits } = planted;
   const before = edits.map(({ file }) => [file, readFileSync(join(folder, file), "utf8")] as const);
   for (const one of edits) plant(one);
   try {
-    return torture(plantedInVms.includes(planted), Number(values.operations));
+    return torture(run);
   } finally {
     for (const [file, text] of before) writeFileSync(join(folder, file), text);
   }
@@ -95,8 +114,8 @@ function plant({ file, find, put }: Edit): void {
   );
 }
 
-function torture(ofVms: boolean, operations: number): Verdict {
-  const wanted = ["--seed", String(SEED), "--operations", String(operations)];
+function torture({ ofVms, seed, operations }: Run): Verdict {
+  const wanted = ["--seed", String(seed), "--operations", String(operations)];
   // Whatever ends this process ends the run as well: a stuck one heeds no other signal.
   const { status, stdout, stderr } = spawnSync(
     "setpriv",

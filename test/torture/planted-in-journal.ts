@@ -1,6 +1,6 @@
 // Bugs to plant in the journal.
 
-import { type Planted, edit } from "./planted.ts";
+import { LOST_WRITE, type Planted, edit } from "./planted.ts";
 
 export const plantedInJournal: readonly Planted[] = [
   {
@@ -21,7 +21,7 @@ export const plantedInJournal: readonly Planted[] = [
   },
   {
     bug: "a merge revives deleted keys",
-    reportedAs: /had cooled longer|is released and holds|who never asked/,
+    reportedAs: LOST_WRITE,
     edits: [
       edit(
         "journal/merge.ts",
@@ -32,7 +32,7 @@ export const plantedInJournal: readonly Planted[] = [
   },
   {
     bug: "what a killed process left to the kernel is not written again",
-    reportedAs: /was promised .* and the ledger has/,
+    reportedAs: LOST_WRITE,
     edits: [
       edit(
         "journal/writer.ts",

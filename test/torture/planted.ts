@@ -16,10 +16,14 @@ export interface Planted {
 
 export const edit = (file: string, find: string, put: string): Edit => ({ file, find, put });
 
+/** A lease, a release or a cooling address was confirmed, and is gone after a restart. */
+export const LOST_WRITE =
+  /and the ledger has|(is released|address back) and holds|ms after it was given back|had cooled longer/;
+
 export const plantedInBroker: readonly Planted[] = [
   {
     bug: "no sync: the ledger's writes are left to the page cache",
-    reportedAs: /was promised .* and the ledger has/,
+    reportedAs: LOST_WRITE,
     edits: [
       edit(
         "broker/stores/ledger-store.ts",
@@ -112,7 +116,7 @@ export const plantedInBroker: readonly Planted[] = [
   },
   {
     bug: "of two changes of one record in a group the disk keeps the first",
-    reportedAs: /was promised .* and the ledger has/,
+    reportedAs: LOST_WRITE,
     edits: [
       edit(
         "broker/leasing/writer.ts",

@@ -76,8 +76,13 @@ export const deaths = {
       () => !view.has(central.keys.sessions(node.name)),
       "its session stays",
     );
-    await world.settle(node, world.random.pick(world.spares), true);
-    await resumeReclaim(central);
+    let isOver = false;
+    // A takeover that has begun waits while reclaim is paused.
+    const hasBegun = () => isOver || view.has(central.keys.reclaim(node.name));
+    await Promise.all([
+      world.settle(node, world.random.pick(world.spares), true).finally(() => (isOver = true)),
+      unless(hasBegun, "").then(() => resumeReclaim(central)),
+    ]);
     return fault;
   },
 };

@@ -113,7 +113,7 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   {
     bug: "epochs are not compared: who was replaced is a member again",
     troubles: ["replaced machine returns"],
-    reportedAs: /it is a member again|went back from epoch/,
+    reportedAs: /it is a member again|does not learn that it was replaced|went back from epoch/,
     edits: [
       edit(
         "core/cluster/membership.ts",
@@ -232,6 +232,8 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
         'const decision = draft.decision("ended" as const);',
         'const decision = unchanged("ended" as const);',
       ),
+      // A leased address stays in the pool, which stops the move.
+      edit("broker/moves/address-steps.ts", "if (isOfPool(pool, ip)) return undefined;", ""),
     ],
   },
 ];
