@@ -21,7 +21,7 @@ export const plantedInJournal: readonly Planted[] = [
   },
   {
     bug: "a merge revives deleted keys",
-    reportedAs: LOST_WRITE,
+    reportedAs: /only the disk has|for ever|had cooled longer/,
     edits: [
       edit(
         "journal/merge.ts",
