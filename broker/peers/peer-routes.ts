@@ -154,8 +154,8 @@ export async function openPeerRoutes(
     const wanted = list;
     if (!isKnown || (wanted === undefined && !mayHaveRoutes)) return;
     mayHaveRoutes = true;
-    const persisted = wanted && persist(peerFileText(wanted));
-    const host = await port.observe().finally(() => persisted);
+    if (wanted !== undefined) await persist(peerFileText(wanted));
+    const host = await port.observe();
     const [all, served] = [wanted ?? NO_PEERS, options.own()];
     const [peers, own] = [listOf(4, all), only(4, served)];
     const ipv6 = await planIpv6(all, only(6, served), host);
