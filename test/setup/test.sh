@@ -63,7 +63,7 @@ long_jobs() {
     name=$(basename "$file" .test.ts)
     case $file in
     test/clouds/*) name=long-clouds ;;
-    */upgrade* | *-go-back.*) name=long-upgrade ;;
+    */upgrade* | *-go-back.* | */mixed-moves.*) name=long-upgrade ;;
     */bare-root.*) name=long-install-page ;;
     */kubernetes-* | */cert-manager.*) name=kubernetes ;;
     *) name=long-$name ;;
