@@ -1,7 +1,7 @@
 # Every job of the project by its name; the work itself is in scripts, so that this page stays a list.
 SHELL := /bin/sh
 .DEFAULT_GOAL := help
-.PHONY: help setup build test test-kubernetes test-systemd test-full fresh-machine torture torture-containerd torture-cluster torture-long torture-long-node torture-long-cluster-a torture-long-cluster-b torture-long-planted demo demo-gke demo-volcengine demo-cluster demo-reclaim demo-pools lint fmt check bench bench-compare fuzz package push load clean
+.PHONY: help setup build test test-kubernetes test-systemd test-full fresh-machine torture torture-containerd torture-cluster torture-long torture-long-node torture-long-cluster torture-long-planted torture-long-moves demo demo-gke demo-volcengine demo-cluster demo-reclaim demo-pools lint fmt check bench bench-compare fuzz package push load clean
 export PATH := $(CURDIR)/node_modules/.bin:$(PATH):/usr/local/sbin:/usr/sbin:/sbin
 
 help: ## Show this list
@@ -48,7 +48,7 @@ torture-cluster: setup build ## Torture a cluster: partitions, deaths, stopped c
 	@test/setup/lane.sh node test/torture/cluster/long.ts
 
 torture-long: setup build ## The same in parts side by side, and plant bugs for all of it to find (as root, over an hour)
-	@$(MAKE) --no-print-directory --jobs 4 --keep-going torture-long-node torture-long-cluster-a torture-long-cluster-b torture-long-planted
+	@$(MAKE) --no-print-directory --jobs 4 --keep-going torture-long-node torture-long-cluster torture-long-planted torture-long-moves
 
 # The simulated runs only compute. They yield to the clusters, whose sessions end after 2 s.
 torture-long-node:
@@ -56,12 +56,15 @@ torture-long-node:
 	@nice -n 5 test/setup/lane.sh $(MAKE) --no-print-directory --old-file setup --old-file build torture
 	@test/setup/lane.sh $(MAKE) --no-print-directory --old-file setup --old-file build torture-containerd
 
-# The rounds of these two add up.
-torture-long-cluster-a torture-long-cluster-b:
+# The rounds of both runs add up.
+torture-long-cluster:
 	@test/setup/lane.sh node test/torture/cluster/long.ts --failure dist/reports/$@-failure
 
 torture-long-planted:
-	@test/setup/lane.sh node test/torture/cluster/find-planted.ts --jobs 1
+	@test/setup/lane.sh node test/torture/cluster/long.ts --failure dist/reports/$@-failure
+	@test/setup/lane.sh node test/torture/cluster/find-planted.ts
+
+torture-long-moves:
 	@test/setup/lane.sh node test/torture/cluster/local-nodes.ts
 
 demo: ## Show a throwaway node at work: a container, a virtual machine, a killed broker (as root)
