@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 import * as z from "zod/mini";
 import type { Identity } from "#core/cluster/membership.ts";
 import type { Facts } from "#core/holdings/verdict.ts";
+import { oneAtATime } from "#core/one-at-a-time.ts";
 import { readJsonFile, writeJsonFile } from "./json-file.ts";
 import { cloneProof, readMachine, readMachineUuid } from "./machine-file.ts";
 
@@ -15,6 +16,8 @@ export const PEERS_FILE = "peers.json";
 export const RECENT_VMS_FILE = "recent-vms.json";
 
 const MAX_BYTES = 4_096;
+/** Several tasks change the file, and each reads it first. */
+const inTurn = oneAtATime();
 
 /** That the node gives nothing new away once it was cut off for so long: somebody may count on it. */
 const fence = z.object({
@@ -42,6 +45,8 @@ const schema = z.object({
   conflict: z.optional(z.string()),
   /** The blocks to which the conflict is limited. Without any, the whole node stops. */
   disputed: z.optional(z.array(z.string())),
+  /** These blocks hold addresses that another node has too. */
+  contested: z.optional(z.array(z.string())),
   /** The state folder may be an old copy, and has not been compared with the store since. */
   restored: z.optional(z.boolean()),
 });
@@ -102,6 +107,7 @@ export async function keepIdentity(
     drained: own?.drained,
     conflict: own?.conflict,
     disputed: own?.disputed,
+    contested: own?.contested,
     restored: own?.restored,
   });
 }
@@ -109,17 +115,18 @@ export async function keepIdentity(
 /** What keeps the node from giving anything away, whatever it hears. */
 export type Promises = Pick<
   MemberFile,
-  "fence" | "drained" | "over" | "conflict" | "disputed" | "restored"
+  "fence" | "drained" | "over" | "conflict" | "disputed" | "contested" | "restored"
 >;
 
 export const readPromises = async (path: string): Promise<Promises> =>
   (await readMember(path)) ?? {};
 
 /** What is undefined is promised no more. Does nothing where no member is known. */
-export async function keepPromises(path: string, kept: Promises): Promise<void> {
-  const before = await readMember(path);
-  if (before !== undefined) await write(path, { ...before, ...kept });
-}
+export const keepPromises = (path: string, kept: Promises): Promise<void> =>
+  inTurn(async () => {
+    const before = await readMember(path);
+    if (before !== undefined) await write(path, { ...before, ...kept });
+  });
 
 const write: (path: string, file: MemberFile) => Promise<void> = writeJsonFile;
 

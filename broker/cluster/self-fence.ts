@@ -4,6 +4,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { type Prefix, formatPrefix, parsePrefix } from "#core/address/prefix.ts";
+import { coverWithin } from "#core/address/span.ts";
 import { SECOND, type Millis } from "#core/time.ts";
 import type { Clock } from "#core/ports.ts";
 import type { Facts } from "#core/holdings/verdict.ts";
@@ -17,6 +18,8 @@ import {
 
 /** The kept time is behind the true one by no more than this: a broker that starts anew is early by it, never late. */
 const KEEP_EVERY = 60 * SECOND;
+/** member.json has a size limit. */
+const MAX_KEPT_BLOCKS = 64;
 
 type Conflict = Facts["conflict"];
 
@@ -49,8 +52,8 @@ export interface SelfFence {
   restored(isRestored: boolean): Promise<void>;
   /** These addresses may have left since the state folder was written. They get no new holder until `restored(false)`. */
   doubt(addresses: readonly Prefix[]): void;
-  /** Another node has these addresses too. They get no new holder. */
-  contest(addresses: readonly Prefix[]): void;
+  /** Another node has these addresses too. They get no new holder, also after a restart. */
+  contest(addresses: readonly Prefix[]): Promise<void>;
   /** An operator empties the node, or does not any more. */
   drain(isDrained: boolean): Promise<void>;
   /** Stops after so many seconds without the store, 0: never. Where the two differ the earlier one holds until {@link settled}. */
@@ -73,7 +76,9 @@ export async function openSelfFence(options: SelfFenceOptions): Promise<SelfFenc
   let { disputed = [] } = promised;
   let conflict = conflictOf(promised);
   let doubted: readonly Prefix[] = [];
-  let contested: readonly Prefix[] = [];
+  let contested: readonly Prefix[] = (promised.contested ?? []).flatMap(
+    (block) => parsePrefix(block) ?? [],
+  );
   let withheld: readonly Prefix[] = [];
   const withhold = (): void => {
     withheld = [...disputed.flatMap((block) => parsePrefix(block) ?? []), ...doubted, ...contested];
@@ -129,10 +134,12 @@ export async function openSelfFence(options: SelfFenceOptions): Promise<SelfFenc
       await keepPromises(memberFile, { conflict: conflict?.why, disputed });
     },
     doubt,
-    contest(addresses) {
+    async contest(addresses) {
       if (isDeepStrictEqual(addresses, contested)) return;
       contested = addresses;
       withhold();
+      const texts = coverWithin(addresses, MAX_KEPT_BLOCKS).map(formatPrefix);
+      await keepPromises(memberFile, { contested: texts.length === 0 ? undefined : texts });
     },
     async restored(wanted) {
       if (!wanted) doubt([]);

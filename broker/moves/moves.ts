@@ -56,7 +56,7 @@ export interface MovesOptions extends AddressStepOptions {
   /** Addresses that the store gives to this node, and that no node is known to serve. */
   readonly missing?: (ips: readonly Ip[]) => void;
   /** The repairs of addresses that this node and another one both have, at each look. */
-  readonly contested?: (moves: readonly KnownMove[]) => void;
+  readonly contested?: (moves: readonly KnownMove[]) => Promise<void>;
   /** Why this node cannot route an address to that one. */
   readonly unreachable?: (central: CentralStore, node: string) => Promise<string | undefined>;
   /** Absent in a cloud. */
@@ -169,7 +169,7 @@ export function createMoves(options: MovesOptions): Moves {
       await compare(central, member);
       moves = await readMoves(central);
     }
-    options.contested?.(contestedIn(moves));
+    await options.contested?.(contestedIn(moves));
     isAsked = moves.some(
       ({ move }) => move.step === "releasing" && move.refused === "" && isSame(move.from, own),
     );

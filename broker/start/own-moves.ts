@@ -168,12 +168,12 @@ export function ownMoves(
       });
     },
     contested(moves) {
-      parts.selfFence.contest(moves.map(({ ip }) => singlePrefix(ip)));
       const reports = moves.flatMap(({ ip, move: { repair, from, to } }) => {
         const other = from.node === node ? to.node : from.node;
         return repair === "conflict" ? { ...problemOf(CONTESTED, { ip, other }), ip } : [];
       });
       health.warn(CONTESTED, reports.slice(0, MAX_REPORTS));
+      return parts.selfFence.contest(moves.map(({ ip }) => singlePrefix(ip)));
     },
     late(ips) {
       const [ip] = ips;

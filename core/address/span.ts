@@ -1,7 +1,7 @@
 // Runs of neighbouring addresses of one family: joined, cut, and covered by blocks.
 
 import { type Family, familyBits } from "./address.ts";
-import { type Prefix, prefixLast } from "./prefix.ts";
+import { type Prefix, prefixAddress, prefixLast, prefixOf } from "./prefix.ts";
 
 /** Inclusive at both ends. */
 export interface Span {
@@ -72,3 +72,12 @@ export const coverOf = (blocks: readonly Prefix[]): readonly Prefix[] =>
       ...blocksOf(family, span),
     ]),
   );
+
+/** At most `most` blocks that hold all of these. Where that is not possible exactly, the smallest blocks grow. */
+export function coverWithin(blocks: readonly Prefix[], most: number): readonly Prefix[] {
+  const cover = coverOf(blocks);
+  const longest = Math.max(...cover.map(({ length }) => length));
+  if (cover.length <= most || longest === 0) return cover;
+  const grown = cover.map((one) => prefixOf(prefixAddress(one), Math.min(one.length, longest - 1)));
+  return coverWithin(grown, most);
+}

@@ -2,6 +2,8 @@
 
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { ip } from "#core/address/address.ts";
+import { containsIp, singlePrefix } from "#core/address/prefix.ts";
 import { fencedAfter } from "#core/cluster/reclaim-rules.ts";
 import { MINUTE, SECOND } from "#core/time.ts";
 import { verdictOn } from "#core/holdings/verdict.ts";
@@ -123,4 +125,24 @@ test("while the store may have either promise the stricter one holds, also on di
     expect((await readPromises(memberFile())).fence?.seconds).toBe(wanted || undefined);
   }
   expect(verdictOn(fence.facts()).why).toBe(undefined);
+});
+
+test.each([1, 500])("%i addresses in conflict stay withheld over a restart", async (count) => {
+  const ips = Array.from({ length: count }, (_, at) => ip(`10.7.${at >> 6}.${(at & 63) * 4 + 1}`));
+  const fence = await open();
+  await Promise.all([fence.contest(ips.map(singlePrefix)), fence.drain(true)]);
+  await keepIdentity(memberFile(), { cluster: "c", node: "one", instance: "i", epoch: 1 });
+
+  const restarted = await open("next boot");
+  const { withheld = [], isDrained } = restarted.facts();
+  const isWithheld = (one: (typeof ips)[number]) =>
+    withheld.some((block) => containsIp(block, one));
+  expect([ips.every(isWithheld), isWithheld(ip("10.7.9.1")), isDrained]).toEqual([
+    true,
+    false,
+    true,
+  ]);
+
+  await restarted.contest([]);
+  expect((await open()).facts().withheld).toEqual([]);
 });
