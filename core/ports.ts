@@ -164,4 +164,6 @@ export interface LinkWitness {
   hosted(
     blocks: readonly { readonly gateway: Ip; readonly addresses: () => IteratorObject<Ip> }[],
   ): Promise<ReadonlySet<Ip>>;
+  /** Present where addresses move across routers, which ARP does not pass. */
+  answersPing?(ip: Ip): Promise<boolean>;
 }

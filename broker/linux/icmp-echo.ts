@@ -2,10 +2,10 @@
 
 import { randomInt } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
-import { ipv4FromUint, ipv4ToUint } from "#core/address/address.ts";
+import { type Ip, ipv4FromUint, ipv4ToUint } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
-import type { Echo, EchoAnswer } from "#broker/peers/route-probes.ts";
+import { DEFAULT_TTL, type Echo, type EchoAnswer } from "#broker/peers/route-probes.ts";
 import { complement } from "#broker/dhcp/checksum.ts";
 import { AF_INET, CLOEXEC, NONBLOCK, SOCK_RAW, int32, lastErrno, socketCalls } from "./libc.ts";
 
@@ -50,6 +50,12 @@ export async function sendEchoes(
     socketCalls.close(socket);
   }
   return answers;
+}
+
+/** Sends three requests, because one may be lost. */
+export async function answersPing(to: Ip): Promise<boolean> {
+  const answers = await sendEchoes(Array.from({ length: 3 }, () => ({ to, ttl: DEFAULT_TTL })));
+  return answers.some((answer) => answer?.isReply === true && answer.from === to);
 }
 
 /** The kernel fills in the IP header's length and checksum, and a missing source. */

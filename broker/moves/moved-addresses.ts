@@ -99,7 +99,7 @@ export async function compareAddresses(
       changes: [
         ...(own.has(ip) ? [{ key: keys.single(ip), ...change }] : []),
         { key: keys.unusual, value: node },
-        // Whoever missed it may have begun to fetch it.
+        // The node that missed the address may have begun a move of it.
         { key: keys.moves(ip), ...(question !== undefined && { value: question }) },
       ],
     });

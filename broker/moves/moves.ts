@@ -45,7 +45,8 @@ const AT_ONCE = 128;
 const OUTDATED: Condition = { key: "", is: "absent" };
 
 const LOST = "the store has lost where the address is";
-const HOSTED = "another node on the link still serves it; let that node reach the store first";
+const HOSTED =
+  "another node on the link still serves it, or it answers a ping; let its node reach the store first";
 
 export interface MovesOptions extends AddressStepOptions {
   readonly node: string;

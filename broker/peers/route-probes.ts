@@ -11,7 +11,7 @@ const ROUND_SIZE = 4;
 const [WHILE_FAILING, WHILE_WORKING] = [5 * SECOND, 30 * SECOND];
 /** One lost packet is no finding. */
 const FAILURES = 2;
-const DEFAULT_TTL = 64;
+export const DEFAULT_TTL = 64;
 
 export interface Echo {
   /** The kernel chooses where it is absent. */

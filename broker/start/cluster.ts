@@ -7,6 +7,7 @@ import { isCloud } from "#core/platforms.ts";
 import type { AddressOwner } from "#broker/addresses/owner.ts";
 import type { PeerFeedOptions } from "#broker/cluster/peer-feed.ts";
 import { linkWitness } from "#broker/linux/evidence/link-question.ts";
+import { answersPing } from "#broker/linux/icmp-echo.ts";
 import { hostAddresses } from "#broker/linux/peer-routes.ts";
 import { nextHopFirst } from "#broker/peers/node-address.ts";
 import type { PeerRoutes } from "#broker/peers/peer-routes.ts";
@@ -76,6 +77,12 @@ function linkOf(
 ): Pick<ClusterNode, "peers" | "link"> {
   const { nodeName: node, primaryNIC: nic } = recorded;
   const nextHop = nextHopFirst(nic);
+  const link = linkWitness(netlink, {
+    nic,
+    unused: prefixAddress(addresses.holdings.first.subnet),
+    patience: 100,
+    warn: (text) => telemetry.log.warn(text),
+  });
   return {
     peers: {
       node,
@@ -84,11 +91,6 @@ function linkOf(
       addresses: async () => nextHop(await hostAddresses(netlink, config.bridge)),
       set: (list: PeerList | undefined) => peerRoutes.set(list),
     },
-    link: linkWitness(netlink, {
-      nic,
-      unused: prefixAddress(addresses.holdings.first.subnet),
-      patience: 100,
-      warn: (text) => telemetry.log.warn(text),
-    }),
+    link: config.bgp ? { ...link, answersPing } : link,
   };
 }

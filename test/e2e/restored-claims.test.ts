@@ -8,15 +8,27 @@ import { ROUTER } from "#test/demo/site.ts";
 import { centralServers } from "#test/kit/central-server.ts";
 import { openVms } from "#test/kit/guest-wire.ts";
 import { type LocalNode, localCluster } from "#test/kit/local-cluster.ts";
-import { runVm } from "#test/kit/running-vm.ts";
+import { nodeAddress, putBehindRouter, sh } from "#test/kit/routed-cluster.ts";
 import { oneOf } from "#test/kit/sweep.ts";
+import { startVm } from "#test/traffic/across-nodes.ts";
 
 const run = async (node: LocalNode, line: string) =>
   (await node.cocoonNet(...line.split(" "))).trim();
 
-test.each(oneOf(Object.keys(centralServers)))("%s: the first claimant keeps it", async (kind) => {
+const cases = Object.keys(centralServers).flatMap((kind) =>
+  ["one link", "a router"].map((network) => [kind, network] as const),
+);
+
+test.each(oneOf(cases))("%s, %s: the first claimant keeps it", async (kind, network) => {
   await using undo = new AsyncDisposableStack();
-  const { nodes, store, folder } = undo.use(await localCluster(kind, [[], [], []]));
+  const isRouted = network === "a router";
+  const flags = isRouted ? ["--bgp"] : [];
+  const { nodes, store, site, folder } = undo.use(await localCluster(kind, [flags, flags, flags]));
+  for (const node of isRouted ? nodes : []) {
+    await putBehindRouter(node);
+    // ARP passes no router.
+    await sh(site, `bridge link set dev port${node.index} isolated on`);
+  }
   const [dead, two, three] = [nodes[0]!, nodes[1]!, nodes[2]!];
   const web = await run(dead, "reserve --vm web --cluster");
   const db = await run(dead, "reserve --vm db --cluster");
@@ -31,12 +43,14 @@ test.each(oneOf(Object.keys(centralServers)))("%s: the first claimant keeps it",
   const move = (ip: string, to: LocalNode) => to.tryCocoonNet("move", ip, "--to", to.name);
   for (const ip of [web, db]) await expect.poll(() => move(ip, two)).toMatchObject({ code: 0 });
   await run(two, `vm set web --mac ${mac(1)}`);
-  using first = await runVm(two, mac(1));
+  const first = await startVm(undo, two, mac(1));
   await run(two, `vm set db --mac ${mac(3)}`);
-  using other = await runVm(two, mac(3));
-  expect([first.ip, other.ip]).toEqual([web, db]);
+  const other = await startVm(undo, two, mac(3));
+  expect([first.end.address, other.end.address]).toEqual([web, db]);
+  // As the manual says, or as BGP would.
+  for (const ip of [web, db]) await sh(site, `ip route replace ${ip} via ${nodeAddress(two)}`);
   const answered = () => two.namespace.exec(["ip", "neighbour", "show", "proxy"]);
-  for (const ip of [web, db]) await expect.poll(answered).toContain(`${ip} `);
+  for (const ip of isRouted ? [] : [web, db]) await expect.poll(answered).toContain(`${ip} `);
 
   // node-2 cannot repair the store while its broker is down.
   for (const node of [two, three]) await node.broker.stop();
@@ -51,8 +65,8 @@ test.each(oneOf(Object.keys(centralServers)))("%s: the first claimant keeps it",
   expect((await move(db, three)).stderr).toContain("another node on the link still serves it");
 
   await two.broker.start();
-  await expect.poll(() => three.via(web)).toBe("192.0.2.12");
-  await expect.poll(() => three.via(db)).toBe("192.0.2.12");
+  for (const ip of [web, db])
+    await expect.poll(() => three.via(ip)).toBe(isRouted ? ROUTER : nodeAddress(two));
   expect(await three.leaseOf(web)).toBeUndefined();
-  expect(await first.reaches(ROUTER)).toBe(true);
+  expect(await sh(site, `ping -c 1 -w 60 ${web}`)).toContain(" 1 received");
 });
