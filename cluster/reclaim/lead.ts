@@ -24,6 +24,8 @@ import { Transitions } from "./transitions.ts";
 const AT_ONCE = 8;
 /** What a cloud said is believed for so long. */
 const FRESH = MINUTE;
+/** A running machine and a failing cloud need a person, and are reported again after this time. The alerts look back ten minutes. */
+const REMINDER = 5 * MINUTE;
 /** Looks that pass until a cloud that failed is asked again: half a minute, as a rule. */
 const RETRY_LOOKS = 3;
 
@@ -119,8 +121,7 @@ function dueSteps(
         view.rules,
         isSuspended,
       );
-      if (notice !== undefined)
-        tellOnce(leadership, memory, { event: `node.${notice}`, node: name });
+      if (notice !== undefined) remind(leadership, memory, { event: `node.${notice}`, node: name });
       if (action === "wait") return [];
       return [{ name, step: (signal) => make(leadership, action, about, signal) }];
     });
@@ -158,7 +159,7 @@ async function make(
   } catch (thrown) {
     const error = toBrokerError(thrown);
     if (!error.code.startsWith("cloud-")) throw thrown;
-    tellOnce(leadership, memory, { event: "reclaim.failed", node: name, reason: error.message });
+    remind(leadership, memory, { event: "reclaim.failed", node: name, reason: error.message });
     rest = RETRY_LOOKS * period;
   } finally {
     memory.rests = clock.boottime() + rest;
@@ -207,8 +208,10 @@ function silentMachine(about: About): NodeMachine {
   return { node: name, machine, eniIDs, blocks: known?.saga.blocks ?? [] };
 }
 
-function tellOnce({ tell }: Leadership, memory: Memory, event: ReclaimEvent): void {
-  const text = JSON.stringify(event);
-  if (memory.told?.[event.event] !== text) tell(event);
-  memory.told = { ...memory.told, [event.event]: text };
+function remind({ tell, clock }: Leadership, memory: Memory, event: ReclaimEvent): void {
+  const [text, at] = [JSON.stringify(event), clock.boottime()];
+  const last = memory.told?.[event.event];
+  if (last?.text === text && (event.event === "node.missing" || at - last.at < REMINDER)) return;
+  tell(event);
+  memory.told = { ...memory.told, [event.event]: { text, at } };
 }

@@ -34,8 +34,8 @@ export interface Memory {
   cloud?:
     | { readonly said: MachineState; readonly epoch: number | undefined; readonly at: Millis }
     | undefined;
-  /** The last event of each kind. It is not reported again while the node stays silent. */
-  told?: Partial<Record<ReclaimEvent["event"], string>> | undefined;
+  /** The last event of each kind, and its time. */
+  told?: Partial<Record<ReclaimEvent["event"], { text: string; at: Millis }>> | undefined;
   /** Its last step ended then; what was read before does not know of it. Or it is not to be tried before. */
   rests?: Millis;
 }

@@ -63,31 +63,18 @@ test("the only reclaimer leads again after its key was deleted", async () => {
   expect(world.taken).toEqual(["alias of dead"]);
 });
 
-test("a machine that runs loses nothing, and a person is told once", async () => {
+test("a machine that runs loses nothing, and a person is reminded while it is silent", async () => {
   await using world = await startWorld(19);
   await world.die("cut-off", "running");
-  await using reclaimer = world.reclaimer("one", async () => {
-    const central = await world.another();
-    // A leader whose session has lapsed on a busy machine begins anew.
-    earlier = reclaimer.told.length;
-    return central;
-  });
-  let earlier = 0;
-  const about = (): string[] =>
-    reclaimer.told
-      .slice(earlier)
-      .flatMap((event) => ("node" in event && event.node === "cut-off" ? event.event : []));
-  // The cloud's answer counts for a minute, and then the leader asks again.
-  let atNextLook: string[] | undefined;
-  const look = world.hands.look.bind(world.hands);
-  world.hands.look = (machine, signal) => {
-    if (machine.node === "cut-off" && about().includes("node.running")) atNextLook = about();
-    return look(machine, signal);
-  };
+  await using reclaimer = world.reclaimer("one");
   await world.die("dead");
   await freed(world, "dead");
-  await waitFor(() => atNextLook, { what: "a second question to the cloud" });
-  expect(atNextLook).toEqual(["node.missing", "node.running"]);
+  const about = (): string[] =>
+    reclaimer.told.flatMap((told) => ("node" in told && told.node === "cut-off" ? told.event : []));
+  await expect
+    .poll(() => about().filter((one) => one === "node.running").length)
+    .toBeGreaterThan(1);
+  expect([...new Set(about())]).toEqual(["node.missing", "node.running"]);
   expect(await statusOf(world, "cut-off")).toBe("Ready");
 });
 
