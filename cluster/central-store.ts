@@ -16,6 +16,8 @@ export interface CentralStore {
   readonly inspect?: () => Promise<readonly Finding[]>;
   /** Throws `store-refused` if the server is known to lose data. Existing clusters are not asked. */
   readonly refuseUnfit?: () => Promise<void>;
+  /** Throws if the store has lost changes that this connection has seen. Such a connection refuses every write. */
+  readonly requireIntact?: () => Promise<void>;
   /** How full the server is; undefined where it has no limit. */
   readonly usage?: () => Promise<StoreUsage | undefined>;
   /** Filters changes on the server, for `subscribe`. Absent where the client filters. */

@@ -92,9 +92,12 @@ export function createLoops(
       const before = reconciler.joined;
       // Keeps the time of the last renewal on disk. The promise itself stays as it is.
       if (before !== undefined) await options.selfFence.promise(0);
-      const due = await pass.runIfDue(() => {
+      const due = await pass.runIfDue(async () => {
         reconciled = localState();
-        return reconciler.reconcile(central);
+        const next = await reconciler.reconcile(central);
+        // A restored store may hold this node's keys unchanged. The node must reconnect before a VM needs a write.
+        if (reconciler.joined !== undefined) await central.requireIntact?.();
+        return next;
       });
       if (reconciler.joined !== before) {
         recopy();

@@ -16,6 +16,7 @@ export const openBackend: Backend = async (address, surroundings) => {
     servers: parsed.members,
     subscribe: store.subscribe,
     usage: store.usage,
+    requireIntact: store.requireIntact,
     inspect: () => inspectEtcdStore(parsed),
   };
 };

@@ -14,6 +14,8 @@ export interface MarkKeeper {
   current(): Promise<Marks>;
   /** etcd has acknowledged this mark, which the lease holds. */
   acknowledged(mark: string, lease: string): void;
+  /** The last acknowledged mark, as long as etcd must still have it. */
+  latest(): string | undefined;
   /** etcd does not know the lease. */
   forget(lease: string): void;
 }
@@ -30,7 +32,7 @@ export function keepMarks(
   return {
     async current() {
       if (granting === undefined || clock.boottime() >= until || count >= MAX_MARKS) {
-        count = 0;
+        [count, latest] = [0, undefined];
         until = clock.boottime() + LEASE / 2;
         granting = grant(LEASE / SECOND);
       }
@@ -47,6 +49,7 @@ export function keepMarks(
     acknowledged(mark, lease) {
       latest = { mark, lease };
     },
+    latest: () => (clock.boottime() < until ? latest?.mark : undefined),
     forget(lease) {
       if (latest?.lease === lease) latest = undefined;
       granting = undefined;

@@ -34,7 +34,7 @@ import { subscribeTo, watch } from "./watch.ts";
 export async function openEtcdStore(
   address: EtcdAddress,
   surroundings: StoreSurroundings,
-): Promise<Store & Required<Pick<CentralStore, "subscribe" | "usage">>> {
+): Promise<Store & Required<Pick<CentralStore, "subscribe" | "usage" | "requireIntact">>> {
   const { clock, trouble } = surroundings;
   // A file that cannot be read is told now, not when the store is needed.
   await Promise.all([credentialsOf(address), passwordOf(address)]);
@@ -163,6 +163,13 @@ export async function openEtcdStore(
     session,
     subscribe: (interest, until) =>
       subscribeTo({ members, space, signal: AbortSignal.any([signal, until]) }, interest),
+    async requireIntact() {
+      // Other clients may have raised the revision again before this one has read it.
+      const key = marks.latest();
+      const found = key === undefined ? undefined : await members.ask("Range", { key }, { signal });
+      if (found?.kvs.length === 0) incarnation.lost();
+      incarnation.check();
+    },
     usage: () =>
       members.ask("Status", {}, { signal }).then(usageOf, (thrown: unknown) => {
         if (thrown instanceof BrokerError && isDenied(thrown.cause)) return usageByMetrics(address);

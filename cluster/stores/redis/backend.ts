@@ -17,6 +17,7 @@ export const openBackend: Backend = async (address, surroundings) => {
     servers,
     sessionMargin: MARGIN,
     usage: store.usage,
+    requireIntact: store.requireIntact,
     refuseUnfit: () => refuseUnfitRedis(parsed),
     inspect: () => inspectRedisStore(parsed),
   };

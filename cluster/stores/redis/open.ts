@@ -24,7 +24,7 @@ import { watchChanges } from "./watch.ts";
 export async function openRedisStore(
   address: RedisAddress,
   surroundings: StoreSurroundings,
-): Promise<Store & Required<Pick<CentralStore, "usage">>> {
+): Promise<Store & Required<Pick<CentralStore, "usage" | "requireIntact">>> {
   const history = createHistory(surroundings.trouble);
   const closed = new AbortController();
   const newLink = () => createLink(address, history);
@@ -66,6 +66,10 @@ export async function openRedisStore(
       const stream = `${address.tag}changes`;
       const { trouble } = surroundings;
       yield* watchChanges({ link, stream, history, look, trouble }, prefix, from, stop);
+    },
+    async requireIntact() {
+      const lost = history.lost();
+      if (lost !== undefined) throw lost;
     },
     usage: async () => usageIn(await data.ask({ command: ["INFO", "memory"] })),
     session: (seconds, renewWithin) =>
