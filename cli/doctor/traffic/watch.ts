@@ -143,10 +143,15 @@ function sampleOf(sent: readonly Sighting[], guest: RunningGuest, gateway: Ip, a
     drops.map(({ headers: one }) => `${one.source} ${one.destinationPort}`),
   );
   const stopped = sent.find((one) => dropped.has(keyOf(one)));
+  // A packet that was sent while the trace started shows no path.
+  const samples = sent.filter((one) => traced.has(keyOf(one)));
+  const isUnanswered = ({ headers: one }: Sighting): boolean =>
+    unanswered.has(`${one.destination} ${one.sourcePort}`);
   const { headers } =
     stopped ??
-    sent.find(({ headers: one }) => unanswered.has(`${one.destination} ${one.sourcePort}`)) ??
-    sent.find((one) => traced.has(keyOf(one))) ??
+    samples.find(isUnanswered) ??
+    sent.find(isUnanswered) ??
+    samples[0] ??
     sent.reduce((earliest) => earliest);
   const ip = parseIp(headers.destination) ?? gateway;
   const from: End = { kind: "guest", ip: guest.ip, mac: guest.mac, link: guest.port.ifname };
