@@ -115,6 +115,8 @@ test("a node that lets nothing go for two minutes keeps it, also when it could l
     code: "not-ready",
     message: expect.stringContaining("did not release"),
   });
+  // A look that began before the move was given up would still release the address.
+  await one?.lookTwice();
   one?.lockPool(false);
   const moves = async () => (await world.store.get([world.keys.moves(ADDRESS)]))[0];
   await waitFor(async () => (await moves()) === undefined, { what: "the move to end" });

@@ -5,7 +5,7 @@ import { SegmentWriter } from "#broker/history/segments.ts";
 import { DAY, HOUR } from "#core/time.ts";
 import { COCOON_IPAM } from "#test/kit/broker-process.ts";
 import { client } from "#test/kit/client-packet.ts";
-import { namespaces } from "#test/kit/namespaces.ts";
+import { type NetworkNamespace, joinByVeth, namespaces } from "#test/kit/namespaces.ts";
 import type { Node } from "#test/kit/node.ts";
 import { addressOf, callEnvironment, confText } from "#test/kit/plugin-call.ts";
 import { runPlugin } from "#test/kit/plugin-process.ts";
@@ -15,29 +15,39 @@ import { waitFor } from "#test/kit/wait-for.ts";
 /** The VM that finds the pool full. */
 export const LATE_VM = { mac: client(99), port: "tap-late", name: "late-vm" };
 
-/** Named pods that use their addresses; otherwise the broker would release them during a slow run. */
+/** Named pods, each with a namespace and a port on the bridge. Otherwise the broker would release them during a slow run. */
 export async function openPods(node: Node) {
-  const net = await namespaces("pods");
-  await net.pods.exec(["ip", "link", "add", "eth0", "type", "veth", "peer", "name", "peer0"]);
+  const undo = new AsyncDisposableStack();
+  const pods = new Map<string, NetworkNamespace>();
+  const [{ mtu }] = JSON.parse(await node.namespace.exec(["ip", "-j", "link", "show", "cni0"]));
+  let ports = 0;
   function callFor(verb: "ADD" | "DEL", name: string) {
     const call = { verb, id: Buffer.from(name).toString("hex").padEnd(64, "0").slice(0, 64) };
     const CNI_ARGS = `IgnoreUnknown=1;K8S_POD_NAMESPACE=shop;K8S_POD_NAME=${name}`;
     return runPlugin(COCOON_IPAM, {
-      env: { ...callEnvironment(net.pods.path, call), CNI_ARGS },
+      env: { ...callEnvironment(pods.get(name)!.path, call), CNI_ARGS },
       stdin: confText(node, call),
     });
   }
   return {
     async add(name: string) {
+      const { pod } = undo.use(await namespaces("pod"));
+      pods.set(name, pod);
+      await joinByVeth(
+        { namespace: node.namespace, link: `veth-pod${ports++}`, bridge: "cni0" },
+        { namespace: pod, link: "eth0" },
+      );
+      await pod.exec(["ip", "link", "set", "eth0", "mtu", String(mtu)]);
       const ip = addressOf(await callFor("ADD", name));
-      await net.pods.exec(["ip", "address", "add", ip, "dev", "eth0"]);
+      await pod.exec(["ip", "address", "add", ip, "dev", "eth0"]);
       return ip;
     },
     async remove(name: string, ip: string) {
-      await net.pods.exec(["ip", "address", "del", `${ip}/32`, "dev", "eth0"]);
+      await pods.get(name)!.exec(["ip", "address", "del", `${ip}/32`, "dev", "eth0"]);
       await callFor("DEL", name);
+      await pods.get(name)!.exec(["ip", "link", "del", "eth0"]);
     },
-    [Symbol.asyncDispose]: () => net[Symbol.asyncDispose](),
+    [Symbol.asyncDispose]: () => undo.disposeAsync(),
   };
 }
 
