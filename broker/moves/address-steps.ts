@@ -173,9 +173,12 @@ export function addressSteps(options: AddressStepOptions) {
     );
     const isLeased = mac !== undefined && ledger.heldByGuest(mac).some((held) => held.ip === ip);
     // A VM that has migrated here, and has not used its old lease, has the address that it had a moment ago.
-    const isUsed = isLeased && (ports.hasSent(mac, ip) || (move.follows === mac && !wasPresent));
+    const isOldUnused = move.follows === mac && !wasPresent;
+    const isUsed = isLeased && (ports.hasSent(mac, ip) || isOldUnused);
     if (isUsed && hasOtherLease(mac, ip))
-      await leasing.submit("REQUEST", (state, moment) => decideSupersede(state, mac, ip, moment));
+      await leasing.submit("REQUEST", (state, moment) =>
+        decideSupersede(state, mac, ip, moment, isOldUnused),
+      );
     // The lease has its route and its guards, so the VM need not wait for the rest of the node's set-up.
     if (isLeased && isNew) ports.arrived(mac, ip, home.gateway);
     const wasSeen = (move.follows ?? move.wakesAs) === mac && move.to.node !== move.from.node;

@@ -108,13 +108,15 @@ export function createMoves(options: MovesOptions): Moves {
     options.missing?.(missing);
   }
 
-  /** The node that has an address may restore its key after this one has compared. */
+  /** The node that has an address may restore its key after this one has compared. Without a key, an address is its block's. */
   async function findMissing({ store, keys }: CentralStore): Promise<void> {
     const found = await store.get(missing.slice(0, MAX_PAGE).map(keys.single));
-    missing = missing.filter(
-      (ip, at) =>
-        (valueIn(found[at], readBlock)?.node ?? node) === node && !isOfPool(options.pool, ip),
-    );
+    const holdings = holdingsOf(await readPool());
+    missing = missing.filter((ip, at) => {
+      const holder = valueIn(found[at], readBlock)?.node;
+      const isOurs = holder === undefined ? isHome(holdings, ip) : holder === node;
+      return (isOurs || at >= MAX_PAGE) && !isOfPool(options.pool, ip);
+    });
     options.missing?.(missing);
   }
 

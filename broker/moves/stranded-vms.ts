@@ -84,8 +84,10 @@ export function watchStrandedVms(options: StrandedOptions): StrandedVms {
     if (lessor === undefined) return [];
     const { node: old, isAlive, name } = lessor;
     const { cause, first } = causeOf(old, isAlive, options.follows);
+    // A name moves the addresses of all the VM's interfaces.
+    const facts = { vm: name ?? mac, subject: name ?? ip, port, ip, old, cause, first, node };
     return {
-      ...problemOf("follow/stranded", { vm: name ?? mac, port, ip, old, cause, first, node }),
+      ...problemOf("follow/stranded", facts),
       ip,
       mac,
       port,

@@ -1,7 +1,7 @@
 // Joins the node's part in moves to its ledger, its pool and its cloud.
 
 import { join } from "node:path";
-import type { Ip, Mac } from "#core/address/address.ts";
+import { type Ip, type Mac, parseMac } from "#core/address/address.ts";
 import { applicantOf, isKnownMac } from "#core/decide/guest-address.ts";
 import { reservationFor } from "#core/decide/reserve.ts";
 import type { Change } from "#core/ledger/record.ts";
@@ -113,8 +113,15 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
     isServed: (mac, ip) => isOwn(ip) || ledger.heldByGuest(mac).length > 0,
     now,
   });
+  /** The remedy would take the address from the node on which such a VM runs by now. */
+  function hasLeft(vm: string): boolean {
+    const mac = parseMac(vm) ?? ledger.vms.get(vm)?.macs[0];
+    return mac !== undefined && ports.portName(mac) === undefined;
+  }
   health.warn(NOT_FETCHED, () => {
-    const failed = [...failures].filter(([ip, { at }]) => !isOwn(ip) && now() - at <= HOUR);
+    const failed = [...failures].filter(
+      ([ip, { at, vm }]) => !isOwn(ip) && now() - at <= HOUR && !hasLeft(vm),
+    );
     return [
       ...failed.map(([, { report }]) => report),
       ...stranded.reports().filter((report) => !failed.some(([ip]) => ip === report.ip)),

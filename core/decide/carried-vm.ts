@@ -117,14 +117,17 @@ export function decideKeepStatic(ledger: Ledger, ip: Ip): Decision<void> {
   return draft.decision(undefined);
 }
 
-/** The MAC uses `ip`, so its earlier leases on this node end. */
+/** The MAC uses `ip`, so its earlier leases on this node end. Unless they are `unused` on its present port, it may still hold them. */
 export function decideSupersede(
   ledger: Ledger,
   mac: Mac,
   ip: Ip,
   { now }: DecisionTime,
+  unused: boolean,
 ): Decision<void> {
   const draft = new Draft(ledger);
-  for (const held of ledger.heldByGuest(mac)) if (held.ip !== ip) supersede(draft, held, now);
+  for (const held of ledger.heldByGuest(mac).filter((one) => one.ip !== ip))
+    if (unused) draft.release(held, now, "moved");
+    else supersede(draft, held, now);
   return draft.decision(undefined);
 }

@@ -69,7 +69,7 @@ export const CLUSTER_PROBLEMS = {
     what: "VM {vm} on port {port} has no network",
     why: "its address {ip} is still on {old}, {cause}",
     advice: "{first}if the VM no longer runs on {old}",
-    run: MOVE,
+    run: "cocoon-net move {subject} --to {node}",
   },
   floating: {
     what: "VM {name} cannot take over the floating address {ip}",

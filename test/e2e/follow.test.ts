@@ -97,6 +97,8 @@ test.each(oneOf(KINDS))(
     await one.cocoonNet("vm", "set", "db", "--mac", mac(3));
     expect(await first.boot(mac(3))).not.toBe(ip);
     expect(await status(one)).toContain("its VM is still there");
+    first.unplug(mac(3));
+    await expect.poll(() => status(one)).not.toContain("its VM is still there");
 
     // So does a VM whose address cannot be fetched.
     const spare = await reserve(two, "--vm", "web", "--cluster");

@@ -70,6 +70,7 @@ test.each(oneOf(Object.keys(centralServers)))("%s: no move is repeated", async (
   ] as const)
     await expect.poll(listed).toMatch(new RegExp(`${ip} .*${node.name}`));
   await expect.poll(() => two.via(back)).toBeUndefined();
+  for (const node of nodes) await expect.poll(() => status(node)).not.toContain("had moved");
   using started = await runVm(two, mac(1));
   using home = await runVm(one, mac(2));
   expect([started.ip, home.ip]).toEqual([away, back]);

@@ -63,6 +63,7 @@ test("an old lease on the new node does not keep the address from following", as
   vm.resumeOn(two)[Symbol.dispose]();
   await expect.poll(() => two.leaseOf(vm.ip)).toMatchObject({ mac: mac(3) });
   expect(await vm.reaches(ROUTER)).toBe(true);
+  await expect.poll(() => two.leaseOf(old)).toBeUndefined();
   // The address in use moves on, and not the old one.
   await migrate(one, vm);
   expect(await one.leaseOf(old)).toBeUndefined();

@@ -34,6 +34,7 @@ scenarios({
     const { one, two, etcdctl } = cluster;
     await using old = openVms(one);
     await using vms = openVms(two);
+    await one.cocoonNet("vm", "set", "db-1", "--mac", client(1));
     const ip = await old.boot(client(1));
     await cluster.copied(ip);
     const sending = (mac: ReturnType<typeof client>, source: string) => async () => {
@@ -45,6 +46,10 @@ scenarios({
       .poll(sending(client(2), ip))
       .toMatchObject([{ why: expect.stringContaining("the cluster's range"), commands: [] }]);
     old.unplug(client(1));
+    // The name moves all of the VM's addresses.
+    await expect
+      .poll(async () => JSON.stringify(await sending(client(1), ip)()))
+      .toContain("cocoon-net move db-1 --to");
     await followRemedy(two, "follow/stranded", { from: sending(client(1), ip) });
     expect(await two.leaseOf(ip)).toMatchObject({ mac: client(1) });
 
