@@ -164,6 +164,8 @@ export interface LinkWitness {
   hosted(
     blocks: readonly { readonly gateway: Ip; readonly addresses: () => IteratorObject<Ip> }[],
   ): Promise<ReadonlySet<Ip>>;
-  /** Present where addresses move across routers, which ARP does not pass. */
+  /** Takes a second where nobody answers. */
   answersPing?(ip: Ip): Promise<boolean>;
+  /** Addresses move across routers, which ARP does not pass. */
+  readonly crossesRouters?: boolean;
 }

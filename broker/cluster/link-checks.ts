@@ -64,12 +64,13 @@ export function linkChecks(options: Options): LinkChecks {
   };
 }
 
-/** Whether another node on the link has a lease of the address, or its holder answers from behind a router. */
+/** Whether another node on the link has a lease of the address, or its holder answers a ping. */
 export async function isHosted(
   link: LinkWitness | undefined,
   ip: Ip,
   { gateway }: { readonly gateway: Ip },
+  pings = link?.crossesRouters === true,
 ): Promise<boolean> {
   const hosted = await link?.hosted([{ gateway, addresses: () => [ip].values() }]);
-  return hosted?.has(ip) === true || (await link?.answersPing?.(ip)) === true;
+  return hosted?.has(ip) === true || (pings && (await link?.answersPing?.(ip)) === true);
 }

@@ -14,7 +14,12 @@ import { MINUTE, type Millis, SECOND } from "#core/time.ts";
 import { hasAddress, isHome } from "#core/holdings/holdings.ts";
 import { batched } from "#cluster/batched-store.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
-import { type Move, leavingChanges } from "#cluster/moves/move-record.ts";
+import {
+  type Move,
+  arrivalChanges,
+  leavingChanges,
+  needsHolder,
+} from "#cluster/moves/move-record.ts";
 import { type KnownMove, readMoves } from "#cluster/moves/read-moves.ts";
 import { readBlock, readSession } from "#cluster/records.ts";
 import type { Member } from "#cluster/registration.ts";
@@ -90,6 +95,8 @@ export function createMoves(options: MovesOptions): Moves {
   let isAsked = false;
   let ended: ((ip: Ip) => void) | undefined;
   let contested: ReadonlySet<Ip> = new Set();
+  /** The moves that were under way when the node registered. */
+  let resumed: ReadonlySet<Ip> = new Set();
 
   /** What others own by now is given to nobody here; what nobody has comes back. */
   async function compare(central: CentralStore, member: Member): Promise<void> {
@@ -141,6 +148,14 @@ export function createMoves(options: MovesOptions): Moves {
     return state === "leased" && mac !== undefined && ports.isPresent(mac);
   }
 
+  /** A restored store may hold a move that has ended since. The node that has the address by now replaces that record. */
+  async function isOutdated(central: CentralStore, ip: Ip, { home }: Move): Promise<boolean> {
+    if (leasing.ledger.lease(ip)?.state === "leased" || isOfPool(options.pool, ip)) return false;
+    await central.requireIntact?.();
+    // The node of the address's own block does not answer ARP for it.
+    return resumed.has(ip) && isHosted(options.link, ip, home, true);
+  }
+
   return {
     comingFor: (mac) => awaited.get(mac),
     isAsked: () => isAsked,
@@ -172,6 +187,8 @@ export function createMoves(options: MovesOptions): Moves {
       await compare(central, member);
       moves = await readMoves(central);
     }
+    const moving = new Set(moves.map(({ ip }) => ip));
+    resumed = isFirst ? moving : resumed.intersection(moving);
     await options.contested?.(contestedIn(moves));
     isAsked = moves.some(
       ({ move }) => move.step === "releasing" && move.refused === "" && isSame(move.from, own),
@@ -204,7 +221,7 @@ export function createMoves(options: MovesOptions): Moves {
       targets.set(to.node, target);
       return target;
     }
-    async function advance({ ip, entry, move }: KnownMove): Promise<void> {
+    async function advance({ ip, entry, move }: KnownMove, isOwnWrite = false): Promise<void> {
       const conditions = [fence, { key: entry.key, is: entry.revision }];
       const make = (changes: readonly KeyChange[]) =>
         store.transaction({ id: randomUUID(), conditions, changes });
@@ -212,7 +229,7 @@ export function createMoves(options: MovesOptions): Moves {
       const record = async (next: Move): Promise<void> => {
         const outcome = await make([{ key: entry.key, value: JSON.stringify(next) }]);
         if (!outcome.made) return void (due = 0);
-        await advance({ ip, entry: { ...entry, revision: outcome.revision }, move: next });
+        await advance({ ip, entry: { ...entry, revision: outcome.revision }, move: next }, true);
       };
       const isLeaving = move.step === "releasing" && isSame(move.from, own);
       if (repairsHere(move, own)) {
@@ -247,7 +264,9 @@ export function createMoves(options: MovesOptions): Moves {
         // Until this stands it may be sent elsewhere, and nothing here may know of it.
         await record(isTaken ? { ...move, refused: HOSTED } : { ...move, step: "arriving" });
       } else if (move.step === "arriving" && isSame(move.to, own)) {
-        if (!(await accept(ip, move))) arriving.push(ip);
+        const isChecked = resumed.has(ip) || !isOwnWrite;
+        if (isChecked && (await isOutdated(central, ip, move))) due ??= LOCKED;
+        else if (!(await accept(ip, move))) arriving.push(ip);
         else if ((await make(arrivalChanges(central, ip, await inPoolFile(ip, isHome)))).made) {
           awaited = new Map([...awaited].filter(([, other]) => other !== ip));
           options.tell({ event: "address.arrived", ip, from: move.from.node });
@@ -256,7 +275,7 @@ export function createMoves(options: MovesOptions): Moves {
       }
     }
     for (let first = 0; first < moves.length; first += AT_ONCE) {
-      const running = moves.slice(first, first + AT_ONCE).map(advance);
+      const running = moves.slice(first, first + AT_ONCE).map((one) => advance(one));
       // No step may outlast the look that has failed.
       await Promise.allSettled(running);
       await Promise.all(running);
@@ -273,23 +292,3 @@ export function createMoves(options: MovesOptions): Moves {
     return due ?? (missing.length > 0 ? SILENT : coming.length > 0 ? MINUTE : undefined);
   }
 }
-
-/**
- * Once a store has lost an address's key, it names the node of the block, although another node may serve the address. Without a
- * cloud to ask, only an operator may bring such an address home, and only while the store has no lease of it.
- */
-function needsHolder(move: Move): boolean {
-  if (move.held === true) return false;
-  if (isClaimed(move)) return true;
-  return move.places.length === 0 && (!isSame(move.from, move.to) || move.lease !== undefined);
-}
-
-/** In the node's own block it needs no block of its own. */
-const arrivalChanges = (
-  { keys }: CentralStore,
-  ip: Ip,
-  isAtHome: boolean,
-): readonly KeyChange[] => [
-  { key: keys.moves(ip) },
-  ...(isAtHome ? [{ key: keys.single(ip) }] : []),
-];

@@ -91,6 +91,6 @@ function linkOf(
       addresses: async () => nextHop(await hostAddresses(netlink, config.bridge)),
       set: (list: PeerList | undefined) => peerRoutes.set(list),
     },
-    link: config.bgp ? { ...link, answersPing } : link,
+    link: { ...link, answersPing, crossesRouters: config.bgp },
   };
 }

@@ -2,7 +2,8 @@
 
 import * as z from "zod/mini";
 import { type Ip, type Mac, parseIp, parseMac } from "#core/address/address.ts";
-import { MOVE_STEPS } from "#core/cluster/move.ts";
+import { MOVE_STEPS, isSame } from "#core/cluster/move.ts";
+import { isClaimed } from "#core/decide/keep-address.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { type Read, attachedSchema, readAs } from "#cluster/records.ts";
 import type { KeyChange } from "#cluster/store.ts";
@@ -107,4 +108,24 @@ export const leavingChanges = (
   { key: keys.pool(ip) },
   { key: keys.unusual, value: move.to.node },
   ...(move.orphan === undefined ? [] : [{ key: keys.orphans(ip) }]),
+];
+
+/**
+ * Once a store has lost an address's key, it names the node of the block, although another node may serve the address. Without a
+ * cloud to ask, only an operator may bring such an address home, and only while the store has no lease of it.
+ */
+export function needsHolder(move: Move): boolean {
+  if (move.held === true) return false;
+  if (isClaimed(move)) return true;
+  return move.places.length === 0 && (!isSame(move.from, move.to) || move.lease !== undefined);
+}
+
+/** In the node's own block it needs no block of its own. */
+export const arrivalChanges = (
+  { keys }: CentralStore,
+  ip: Ip,
+  isAtHome: boolean,
+): readonly KeyChange[] => [
+  { key: keys.moves(ip) },
+  ...(isAtHome ? [{ key: keys.single(ip) }] : []),
 ];

@@ -2,6 +2,7 @@
 
 import { cp, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { mac } from "#test/core/lease-fixtures.ts";
 import { ROUTER } from "#test/demo/site.ts";
@@ -69,4 +70,48 @@ test.each(oneOf(cases))("%s, %s: the first claimant keeps it", async (kind, netw
     await expect.poll(() => three.via(ip)).toBe(isRouted ? ROUTER : nodeAddress(two));
   expect(await three.leaseOf(web)).toBeUndefined();
   expect(await sh(site, `ping -c 1 -w 60 ${web}`)).toContain(" 1 received");
+});
+
+test("a move in a restored store does not arrive a second time", async () => {
+  await using undo = new AsyncDisposableStack();
+  const kind = oneOf(Object.keys(centralServers))[0]!;
+  const { nodes, store, folder } = undo.use(await localCluster(kind, [[], []]));
+  const [home, other] = [nodes[0]!, nodes[1]!];
+  const vm = await startVm(undo, home, mac(1));
+  const ip = vm.end.address;
+  const move = async (to: LocalNode) => (await to.tryCocoonNet("move", ip, "--to", to.name)).code;
+  await expect.poll(() => run(home, "leases --cluster")).toContain(ip);
+
+  // The backup has the move released, and not yet accepted.
+  process.kill(other.broker.pid(), "SIGSTOP");
+  {
+    await using _command = home.startCocoonNet("move", ip, "--to", other.name);
+    await expect.poll(() => home.broker.logs()).toContain(`${ip} went to node node-2`);
+  }
+  const backup = join(folder, "backup");
+  await store.kill();
+  await cp(store.folder, backup, { recursive: true });
+  await store.start();
+  process.kill(other.broker.pid(), "SIGCONT");
+  await expect.poll(() => other.leaseOf(ip)).toBeDefined();
+  await expect.poll(() => move(home)).toBe(0);
+  const ping = () => sh(vm.namespace, `ping -c 1 -w 1 ${nodeAddress(other)} || true`);
+  await expect.poll(ping).toContain(" 1 received");
+
+  // node-1 cannot repair the store while its broker is down.
+  for (const node of nodes) await node.broker.stop();
+  await store.kill();
+  await rm(store.folder, { recursive: true });
+  await cp(backup, store.folder, { recursive: true });
+  await store.start();
+  const before = other.broker.logs().length;
+  const since = () => other.broker.logs().slice(before);
+  await other.broker.start();
+  await expect.poll(since).toContain("registered in the cluster");
+  // Longer than one check and one arrival.
+  await delay(4_000);
+  await home.broker.start();
+  await expect.poll(() => run(home, "leases --cluster")).toMatch(new RegExp(`${ip} .*node-1`));
+  expect(since()).not.toContain(`${ip} given to`);
+  expect(await home.leaseOf(ip)).toMatchObject({ mac: mac(1) });
 });

@@ -42,6 +42,7 @@ export async function startVm(undo: AsyncDisposableStack, node: LocalNode, mac: 
   const [address = ""] = (await vm.addresses("eth0")).join().split("/");
   return {
     ...(await answering(undo, vm, { name: `VM ${address}`, kind: "tap", address })),
+    namespace: vm,
     migrate(to: LocalNode): void {
       using _old = outer;
       outer = openTap(to);
