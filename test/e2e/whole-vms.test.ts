@@ -135,7 +135,8 @@ test("a deleted VM's address returns to its block", async () => {
 test("a static address moves with its reservation, and goes home with it from a forgotten node", async () => {
   const ip = await run(one, `reserve --vm fixed --mac ${mac(5)}`);
   using vm = await runVm(one, mac(5), ip);
-  expect(await vm.reaches(ROUTER)).toBe(true);
+  // A new tap carries traffic for some milliseconds before the broker checks it. Only a lease follows its VM.
+  await expect.poll(async () => (await vm.reaches(ROUTER)) && one.leaseOf(ip)).toBeTruthy();
   await migrate(two, vm);
   await migrate(one, vm);
   await expect.poll(() => one.leaseOf(ip)).toMatchObject({ until: expect.stringMatching(/^209/) });
