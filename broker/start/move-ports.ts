@@ -21,6 +21,8 @@ const BROADCAST = macFromBytes(new Uint8Array(6).fill(0xff));
 const LIMIT = 4_096;
 const REPEAT: Millis = 1_500;
 
+const ignore = (): void => undefined;
+
 interface Sighting {
   readonly port: number;
   readonly epoch: number | undefined;
@@ -43,7 +45,7 @@ function twice(send: () => void): void {
 
 export function movePorts(
   { bridge, guards, staleFlows }: Pick<Services, "bridge" | "guards" | "staleFlows">,
-  kernel: Pick<PortKernel, "sendArpReply" | "learnedPort">,
+  kernel: Pick<PortKernel, "sendArpReply" | "learnedPort" | "scan">,
 ): MovePorts {
   const { table, links } = bridge;
   /** Where a MAC has sent without a lease. The epoch ends with the port's carrier. */
@@ -73,6 +75,14 @@ export function movePorts(
   function announce(port: number, ip: Ip, to: Mac): void {
     if (links.bridge !== undefined)
       kernel.sendArpReply(port, { mac: links.bridge.mac, ip }, { mac: to, ip });
+  }
+
+  /** A VM that never left may be silent, and its port gets no unicast until it is placed. Its answer places it. */
+  function ask(ip: Ip, gateway: Ip): void {
+    if (links.bridge === undefined) return;
+    const question = { wanted: ip, sender: gateway };
+    // After a failure, the VM's next frame places it.
+    kernel.scan(links.bridge, [question], ignore, AbortSignal.timeout(REPEAT)).catch(ignore);
   }
 
   /** The VM knows its gateway, and through proxy ARP its neighbours, by the old bridge's MAC. Those of its /24 are corrected. */
@@ -168,7 +178,7 @@ export function movePorts(
         if (guards.ports.claim(sent.port, mac).kind !== "refused")
           guards.ports.place(sent.port, mac);
         queueMicrotask(() => guards.ports.sync());
-      }
+      } else if (!bridge.isPresent(mac)) ask(ip, gateway);
       introduce(mac);
     },
   };
