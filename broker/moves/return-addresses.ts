@@ -2,6 +2,7 @@
 
 import type { Ip } from "#core/address/address.ts";
 import { isSame } from "#core/cluster/move.ts";
+import type { BrokerError } from "#core/errors.ts";
 import { giveUpAddress, hostAddress } from "#core/holdings/changes.ts";
 import { type HeldBlock, type Holdings, hasAddress } from "#core/holdings/holdings.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
@@ -44,6 +45,8 @@ export interface ReturnOptions {
   readonly returned: (ip: Ip, home: string | undefined) => void;
   /** The leased addresses whose block has no node, after each look. */
   readonly homeless: (ips: readonly Ip[]) => void;
+  /** The cloud did not take a freed address from this machine. The task tries again. */
+  readonly undetached: (error: BrokerError) => void;
 }
 
 export interface Returns extends Keeper {
@@ -137,7 +140,7 @@ export function returnUnused(options: ReturnOptions): Returns {
   const keeper = createKeeper({
     name: "unused addresses",
     period: PERIOD,
-    trouble: () => undefined,
+    trouble: (error) => void (error.code.startsWith("cloud-") && options.undetached(error)),
     look,
   });
   return { ...keeper, note: (ip) => void (isLeased(ip) && due.set(ip, 0)) };

@@ -100,6 +100,8 @@ export function returnsOf(host: MovingNode, { joined }: Parts, fetch: FetchAddre
       home === undefined
         ? telemetry.log.info(`${ip} is unused and its block has no node, so it is free again`)
         : telemetry.record({ event: "address.left", ip, to: home }),
+    undetached: (error) =>
+      telemetry.log.warn(`an unused address stays attached to this machine: ${inWords(error)}`),
     homeless: (ips) =>
       health.warn(
         HOMELESS,

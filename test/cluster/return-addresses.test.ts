@@ -1,12 +1,14 @@
 // An address that has moved without a lease does not pin its subnet for ever.
 
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { ip } from "#core/address/address.ts";
+import { BrokerError } from "#core/errors.ts";
 import { DAY } from "#core/time.ts";
 import { returnUnused } from "#broker/moves/return-addresses.ts";
 import { moveAddress } from "#cluster/moves/make-move.ts";
-import { holdingsOf } from "#state/pool-holdings.ts";
-import { ONE, TWO, at, begin } from "#test/kit/moving-guest.ts";
+import { settle } from "#cluster/settle.ts";
+import { editHoldings, holdingsOf } from "#state/pool-holdings.ts";
+import { ONE, SUBNET, TWO, at, begin } from "#test/kit/moving-guest.ts";
 
 const SPARE = ip("10.1.1.3");
 
@@ -31,6 +33,7 @@ test("it returns after a day, unless it is in use by then", async () => {
     now: () => now,
     returned: never,
     homeless: () => undefined,
+    undetached: never,
   });
   for (now of [0, DAY - 1]) await returns.begin(signal);
   expect(world.holders(SPARE)).toEqual(at(TWO));
@@ -41,4 +44,34 @@ test("it returns after a day, unless it is in use by then", async () => {
   const leased = ip("10.1.1.2");
   await world.move(leased, TWO);
   await expect(goHome(leased, ONE)).rejects.toThrow("it is in use again");
+});
+
+test("a cloud that does not take a freed address is reported, and asked again", async () => {
+  await using world = await begin();
+  const [one, two] = [world.nodes[0]!, world.nodes[1]!];
+  await world.move(SPARE, TWO);
+  await one.kill();
+  await settle(world.store, [], [{ key: world.keys.block(SUBNET) }]);
+  const { signal } = new AbortController();
+  const refusal = new BrokerError("cloud-unavailable", "the cloud is down");
+  const detach = vi.fn().mockRejectedValueOnce(refusal);
+  const [undetached, returned] = [vi.fn(), vi.fn()];
+  let file = two.pool();
+  const returns = returnUnused({
+    node: TWO,
+    ledger: two.ledger,
+    holdings: () => holdingsOf(file),
+    owner: { write: async (change) => (file = editHoldings(change)(file)), settle: vi.fn() },
+    ports: { isPresent: () => false, left: vi.fn() },
+    joined: () => ({ central: world, member: two.joined, ended: signal }),
+    cloud: { move: () => expect.unreachable("a move without a home"), detach },
+    now: () => 0,
+    returned,
+    homeless: vi.fn(),
+    undetached,
+  });
+  await returns.begin(signal);
+  expect([undetached.mock.calls, returned.mock.calls]).toEqual([[[refusal]], []]);
+  await returns.begin(signal);
+  expect(returned.mock.calls).toEqual([[SPARE, undefined]]);
 });
