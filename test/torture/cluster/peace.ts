@@ -9,7 +9,8 @@ import { readAll } from "#cluster/read-all.ts";
 import { readNodes } from "#cluster/read-nodes.ts";
 import { resumeReclaim } from "#cluster/reclaim/pause.ts";
 import { readReclaim } from "#cluster/reclaim/reclaim-view.ts";
-import { readBlocks } from "#cluster/registration.ts";
+import { type KnownBlock, readBlocks } from "#cluster/registration.ts";
+import { containsPrefix, formatPrefix, isSingle } from "#core/address/prefix.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
 import type { BrokerProcess } from "#test/kit/broker-process.ts";
 import type { Books } from "./history.ts";
@@ -122,6 +123,7 @@ export async function compareBooks(world: World): Promise<void> {
       blocks: await readAll(central.store, central.keys.blocks(), MAX_ENTRIES),
     });
     const { books, blocks } = await look();
+    const owned = await readBlocks(central.store, central.keys);
     // After the look: a cooling address may become free at any moment.
     const statuses = await Promise.all(world.nodes.map(({ machine }) => statusOf(machine)));
     const behind = statuses.find(({ cluster }) => cluster?.unsynced !== 0);
@@ -138,12 +140,23 @@ export async function compareBooks(world: World): Promise<void> {
       isDeepStrictEqual(books, after.books) &&
       isDeepStrictEqual(blocks.entries, after.blocks.entries);
     if (!isSame) return "leases or blocks change by themselves";
+    const [freed] = beingFreed(owned, books);
+    if (freed !== undefined) return `${freed.node} is freeing ${formatPrefix(freed.prefix)}`;
     await world.observer.catchUp();
     world.history.note({ kind: "peace", era, revision, fresh: fresh.map(withoutRoot), books });
     return "";
   });
   world.allowGuests(true);
 }
+
+/** An unused address whose block has no node leaves pool.json first, then the cloud, and the store last. */
+const beingFreed = (blocks: readonly KnownBlock[], books: readonly Books[]): KnownBlock[] =>
+  blocks.filter(
+    ({ node, prefix }) =>
+      isSingle(prefix) &&
+      !blocks.some((home) => !isSingle(home.prefix) && containsPrefix(home.prefix, prefix)) &&
+      !books.some((one) => one.node === node && one.blocks.includes(formatPrefix(prefix))),
+  );
 
 async function booksOf({ name, machine }: Node, world: World): Promise<Books> {
   const { pool } = await statusOf(machine);
