@@ -61,8 +61,8 @@ torture-long-cluster:
 	@test/setup/lane.sh node test/torture/cluster/long.ts --failure dist/reports/$@-failure
 
 torture-long-planted:
-	@test/setup/lane.sh node test/torture/cluster/long.ts --failure dist/reports/$@-failure
 	@test/setup/lane.sh node test/torture/cluster/find-planted.ts
+	@test/setup/lane.sh node test/torture/cluster/long.ts --failure dist/reports/$@-failure
 
 torture-long-moves:
 	@test/setup/lane.sh node test/torture/cluster/local-nodes.ts
