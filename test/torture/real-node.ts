@@ -6,7 +6,8 @@ import { type LeasingNode, startLeasingNode } from "#test/kit/leasing-node.ts";
 export const GATEWAY = "10.203.64.1";
 /** 29 addresses for more than twice as many. */
 const SUBNET = "10.203.64.0/27";
-export const SLOTS = 40;
+/** Containers alone nearly fill the pool. On a slow machine few guests get an answer in time. */
+export const SLOTS = 48;
 export const GUESTS = 24;
 
 export interface RealNode extends LeasingNode {
