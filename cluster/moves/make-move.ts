@@ -12,12 +12,15 @@ import { type MoveOrder, beginMove } from "./begin-move.ts";
 import { type CloudPart, give, holdersOf, isRouted, takeAway } from "./cloud-part.ts";
 import { type Move, leavingChanges } from "./move-record.ts";
 import { type SeenAddress, seeAddress } from "./move-view.ts";
+import { withTarget } from "./new-move.ts";
 import { releasedFor } from "./orphans.ts";
 
 /** A node that lives does its part within seconds. */
 const NODE_LIMIT: Millis = 2 * MINUTE;
 /** Times that the cloud is told to bring an address to the node that has it. */
 const MOST_TOLD = 3;
+/** Changes that one command asks of the cloud. An undisturbed move needs two. */
+const MOST_CHANGES = 16;
 
 export interface MoveOptions extends CloudPart {
   /** Never steps back. */
@@ -48,6 +51,7 @@ export async function finishMove(options: MoveOptions, order: MoveOrder): Promis
   let step = "";
   let since = now();
   let told = 0;
+  let changes = 0;
   for (;;) {
     signal.throwIfAborted();
     const news = options.news?.();
@@ -56,13 +60,7 @@ export async function finishMove(options: MoveOptions, order: MoveOrder): Promis
     if (move === undefined) {
       if (await isRouted(options, order.ip, seen)) return requireArrival(order, seen);
       if (++told < MOST_TOLD) continue;
-      throw new BrokerError(
-        "cloud-conflict",
-        `the cloud does not keep ${order.ip} on its machine`,
-        {
-          hint: "find out what else changes the machine's alias ranges, then run the same command again",
-        },
-      );
+      throw notKept(order.ip);
     }
     if (to === undefined || !isSame(move.to, to))
       throw new BrokerError("stale-call", `${order.ip} goes to ${move.to.node} by now`);
@@ -71,13 +69,26 @@ export async function finishMove(options: MoveOptions, order: MoveOrder): Promis
       [step, since] = [move.step, now()];
       options.began(move.step, move);
     }
+    const completed = move.step === "moving" ? withTarget(move, to) : move;
+    if (completed !== move) {
+      const value = JSON.stringify(completed);
+      await write(central, seen.conditions, [{ key: central.keys.moves(order.ip), value }]);
+      continue;
+    }
     const action = await nextAction(options, order.ip, seen, move);
+    if ((action === "take" || action === "give") && ++changes > MOST_CHANGES)
+      throw notKept(order.ip);
     if (action !== "wait") await make(options, order.ip, seen, move, action);
     else if (now() - since > ((step === "releasing" && options.releaseLimit) || NODE_LIMIT))
       throw await giveUp(central, order.ip, seen, move);
     else await rest(options, news);
   }
 }
+
+const notKept = (ip: Ip): BrokerError =>
+  new BrokerError("cloud-conflict", `the cloud does not keep ${ip} on its machine`, {
+    hint: "find out what else changes the machine's alias ranges, then run the same command again",
+  });
 
 const rest = ({ period, signal }: MoveOptions, news: AbortSignal | undefined): Promise<void> =>
   pause(period, news === undefined ? signal : AbortSignal.any([signal, news]));

@@ -32,6 +32,16 @@ export function moveBetween(
   return { ...begun, to: memberOf(to), places };
 }
 
+/**
+ * Adds the target's machine, which may have been unknown when the move began. The cloud is asked only about the machines of the
+ * record. Returns its argument if there is nothing to add.
+ */
+export function withTarget(move: Move, to: SeenParty): Move {
+  const isListed = move.places.some(({ node }) => node === to.node);
+  if (isListed || to.machine["platform"] === undefined) return move;
+  return { ...move, places: [...move.places, placeOf(to)] };
+}
+
 const memberOf = ({ node, epoch }: SeenParty): Move["to"] => ({ node, epoch });
 const placeOf = ({ node, epoch, machine }: SeenParty): Move["places"][number] => ({
   node,
