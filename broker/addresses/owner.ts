@@ -3,7 +3,7 @@
 
 import type { Ip } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
-import type { Holdings } from "#core/holdings/holdings.ts";
+import { type Holdings, hostedAddresses } from "#core/holdings/holdings.ts";
 import { type Change, ipOfKey } from "#core/ledger/record.ts";
 import { oneAtATime } from "#core/one-at-a-time.ts";
 import { sharedRun } from "#core/shared-run.ts";
@@ -13,7 +13,7 @@ import { withWantedPrefix } from "#config/in-force.ts";
 import type { Config } from "#config/load.ts";
 import { lockProvisioning } from "#state/instance-lock.ts";
 import { type PoolFile, readPoolFile, writePoolFile } from "#state/pool-file.ts";
-import { type PoolEdit, editHoldings } from "#state/pool-holdings.ts";
+import { type PoolEdit, editHoldings, holdingsOf } from "#state/pool-holdings.ts";
 import { ipv6Fault } from "#state/pool-ipv6.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
@@ -69,6 +69,7 @@ export function createAddressOwner(options: OwnerOptions): AddressOwner & Keeper
   /** A read that overlapped a write could bring back an address that has left. */
   const exclusively = oneAtATime();
   const waiting: Waiting[] = [];
+  let movedOn: ReadonlySet<Ip> = new Set();
   const setUp = sharedRun(() => addresses.setUpWith(options.setUp));
 
   function write(edit: PoolEdit): Promise<PoolFile> {
@@ -94,6 +95,7 @@ export function createAddressOwner(options: OwnerOptions): AddressOwner & Keeper
       if (file === found) takeIfChanged(found);
       else {
         file = { ...file, updatedAt: new Date().toISOString() };
+        noteMovedOn(found, file);
         if (!isUnfinished(file)) addresses.expect(file);
         await writePoolFile(paths.poolFile, file);
         if (!isUnfinished(file)) addresses.take(file);
@@ -105,6 +107,13 @@ export function createAddressOwner(options: OwnerOptions): AddressOwner & Keeper
       keeper.touch();
       for (const { reject } of batch) reject(thrown);
     }
+  }
+
+  /** An address that had moved here leaves no entry in `away` when it moves on. */
+  function noteMovedOn(before: PoolFile, after: PoolFile): void {
+    const hosted = (file: PoolFile): Set<Ip> => new Set(hostedAddresses(holdingsOf(file)));
+    const stillLeased = movedOn.intersection(new Set(addresses.dropped));
+    movedOn = hosted(before).difference(hosted(after)).union(stillLeased);
   }
 
   /** The last check for every way in which a block arrives. */
@@ -172,7 +181,9 @@ export function createAddressOwner(options: OwnerOptions): AddressOwner & Keeper
   addresses.onChange((changes) => {
     if (changes.length > 0) keeper.touch();
     // A move ends the lease right after it has changed the file.
-    const gone = addresses.dropped.filter((ip) => !addresses.listed.away.includes(ip));
+    const gone = addresses.dropped.filter(
+      (ip) => !addresses.listed.away.includes(ip) && !movedOn.has(ip),
+    );
     if (gone.join() === reported) return;
     reported = gone.join();
     if (gone.length === 0) return health.clear("addresses");

@@ -57,4 +57,5 @@ test("a silent VM gets its packets again when its address returns", async () => 
   await expect.poll(getsPing).toBe(false);
   await one.cocoonNet("move", ip, "--to", "node-1");
   await expect.poll(getsPing).toBe(true);
+  for (const { broker } of [one, two]) expect(broker.logs()).not.toContain("while leased");
 });
