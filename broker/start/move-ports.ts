@@ -77,9 +77,13 @@ export function movePorts(
       kernel.sendArpReply(port, { mac: links.bridge.mac, ip }, { mac: to, ip });
   }
 
-  /** A VM that never left may be silent, and its port gets no unicast until it is placed. Its answer places it. */
-  function ask(ip: Ip, gateway: Ip): void {
-    if (links.bridge === undefined) return;
+  /**
+   * A VM that never left may be silent, and its port gets no unicast until it is placed. Its answer places it. A migrated VM's own
+   * frames have placed it by now, so an evacuation does not pay for these broadcasts.
+   */
+  function askIfUnplaced(mac: Mac, ip: Ip, gateway: Ip): void {
+    if (links.bridge === undefined || bridge.isPresent(mac) || !bridge.leases.holds(mac, ip))
+      return;
     const question = { wanted: ip, sender: gateway };
     // After a failure, the VM's next frame places it.
     kernel.scan(links.bridge, [question], ignore, AbortSignal.timeout(REPEAT)).catch(ignore);
@@ -178,7 +182,7 @@ export function movePorts(
         if (guards.ports.claim(sent.port, mac).kind !== "refused")
           guards.ports.place(sent.port, mac);
         queueMicrotask(() => guards.ports.sync());
-      } else if (!bridge.isPresent(mac)) ask(ip, gateway);
+      } else setTimeout(askIfUnplaced, REPEAT, mac, ip, gateway).unref();
       introduce(mac);
     },
   };
