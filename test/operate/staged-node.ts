@@ -33,10 +33,13 @@ export async function openPods(node: Node) {
     async add(name: string) {
       const { pod } = undo.use(await namespaces("pod"));
       pods.set(name, pod);
+      const port = `veth-pod${ports++}`;
       await joinByVeth(
-        { namespace: node.namespace, link: `veth-pod${ports++}`, bridge: "cni0" },
+        { namespace: node.namespace, link: port, bridge: "cni0" },
         { namespace: pod, link: "eth0" },
       );
+      // The bridge plugin gives both ends the network's MTU.
+      await node.namespace.exec(["ip", "link", "set", port, "mtu", String(mtu)]);
       await pod.exec(["ip", "link", "set", "eth0", "mtu", String(mtu)]);
       const ip = addressOf(await callFor("ADD", name));
       await pod.exec(["ip", "address", "add", ip, "dev", "eth0"]);
