@@ -26,7 +26,11 @@ async function leaveWithoutTarget(world: MovingWorld): Promise<void> {
 test("a move whose record lacks the target's machine arrives", async () => {
   await using world = await begin();
   await leaveWithoutTarget(world);
-  await world.move(ADDRESS, TWO, counted(world.hands.give, world));
+  await world.move(
+    ADDRESS,
+    TWO,
+    counted((...args) => world.hands.give(...args), world),
+  );
   expectGuestOn(world, TWO);
 });
 
