@@ -68,17 +68,13 @@ export const everyday: Record<Everyday, (step: Step, world: World) => Verdict> =
         keys.block(await subnetOf(node)),
       ]),
     );
-    // A node may give up an unused address meanwhile. The rules of the next peace find one that was lost.
-    const hosted = async () =>
-      (await Promise.all(world.nodes.map(({ machine }) => machine.pool())))
-        .flatMap(({ blocks }) => blocks.flatMap(({ ips = [] }) => ips))
-        .map(keys.single);
-    const isRestored = ({ key, value }: { key: string; value: string }) =>
-      JSON.parse(view.get(key)?.value ?? "{}").node === JSON.parse(value).node;
     return unless(
-      async () =>
+      () =>
         own.flat().every((key) => view.has(key)) &&
-        (await hosted()).every((key) => moved.filter((one) => one.key === key).every(isRestored)),
+        moved.every(
+          ({ key, value }) =>
+            JSON.parse(view.get(key)?.value ?? "{}").node === JSON.parse(value).node,
+        ),
       "a living node's key is not restored",
     );
   },
