@@ -56,6 +56,12 @@ export class Keys {
   get recovery(): string {
     return `${this.root}/recovery`;
   }
+  /** Written by a node that has seen changes which the store has lost. */
+  get rollback(): string {
+    return `${this.root}/guards/rollback`;
+  }
+  /** Written by each node when it has compared its addresses with the store after that. */
+  readonly rollbackCheck = (node = ""): string => `${this.rollback}/${node}`;
   /** The tombstone of the last epoch of this name that was forgotten, reclaimed or taken over. */
   readonly ended = (node: string): string => `${this.root}/ended/${node}`;
   get allDisputes(): string {

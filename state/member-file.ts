@@ -14,6 +14,8 @@ export const MEMBER_FILE = "member.json";
 export const PEERS_FILE = "peers.json";
 /** The VMs that run or have just left. */
 export const RECENT_VMS_FILE = "recent-vms.json";
+/** The last move that the node has seen in the store. */
+export const SEEN_MOVES_FILE = "seen-moves.json";
 
 const MAX_BYTES = 4_096;
 /** Several tasks change the file, and each reads it first. */

@@ -69,8 +69,8 @@ export async function isHosted(
   link: LinkWitness | undefined,
   ip: Ip,
   { gateway }: { readonly gateway: Ip },
-  pings = link?.crossesRouters === true,
 ): Promise<boolean> {
   const hosted = await link?.hosted([{ gateway, addresses: () => [ip].values() }]);
-  return hosted?.has(ip) === true || (pings && (await link?.answersPing?.(ip)) === true);
+  if (hosted?.has(ip) === true) return true;
+  return link?.crossesRouters === true && (await link.answersPing?.(ip)) === true;
 }

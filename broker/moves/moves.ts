@@ -19,8 +19,10 @@ import {
   arrivalChanges,
   leavingChanges,
   needsHolder,
+  ownerOf,
 } from "#cluster/moves/move-record.ts";
 import { type KnownMove, readMoves } from "#cluster/moves/read-moves.ts";
+import { awaitingChecks } from "#cluster/moves/rollback.ts";
 import { readBlock, readSession } from "#cluster/records.ts";
 import type { Member } from "#cluster/registration.ts";
 import { type Condition, type KeyChange, MAX_PAGE } from "#cluster/store.ts";
@@ -29,6 +31,7 @@ import { within } from "#io/wait.ts";
 import { type AddressStepOptions, type Target, addressSteps } from "./address-steps.ts";
 import { isHosted } from "#broker/cluster/link-checks.ts";
 import { type OwnInCloud, compareAddresses, fetchMissing } from "./moved-addresses.ts";
+import type { RollbackWatch } from "./notice-rollback.ts";
 import { answerRepair, repairsHere } from "./repair-store.ts";
 import { valueIn } from "#broker/cluster/own-keys.ts";
 
@@ -67,6 +70,9 @@ export interface MovesOptions extends AddressStepOptions {
   readonly unreachable?: (central: CentralStore, node: string) => Promise<string | undefined>;
   /** Absent in a cloud. */
   readonly link?: LinkWitness | undefined;
+  readonly rollback: Pick<RollbackWatch, "observe" | "check" | "note">;
+  /** The moves that wait until these nodes have checked a restored store, at each look. */
+  readonly waiting: (ips: readonly Ip[], nodes: readonly string[]) => void;
   /** Addresses whose way here takes so long that nobody seems to be at it, at each look. */
   readonly late: (ips: readonly Ip[]) => void;
 }
@@ -74,6 +80,8 @@ export interface MovesOptions extends AddressStepOptions {
 export interface Moves {
   /** Does what is due; answers when it is due again, if soon. Throws what the store throws. */
   look(central: CentralStore, member: Member): Promise<Millis | undefined>;
+  /** Call it before the node registers, because a registration may hide that the store was rolled back. */
+  readonly observe: RollbackWatch["observe"];
   /** The guest's address, if it is on its way here: until then it is given no other one. */
   comingFor(mac: Mac): Ip | undefined;
   /** Whether another node had asked for an address at the last look. */
@@ -95,8 +103,6 @@ export function createMoves(options: MovesOptions): Moves {
   let isAsked = false;
   let ended: ((ip: Ip) => void) | undefined;
   let contested: ReadonlySet<Ip> = new Set();
-  /** The moves that were under way when the node registered. */
-  let resumed: ReadonlySet<Ip> = new Set();
 
   /** What others own by now is given to nobody here; what nobody has comes back. */
   async function compare(central: CentralStore, member: Member): Promise<void> {
@@ -148,15 +154,8 @@ export function createMoves(options: MovesOptions): Moves {
     return state === "leased" && mac !== undefined && ports.isPresent(mac);
   }
 
-  /** A restored store may hold a move that has ended since. The node that has the address by now replaces that record. */
-  async function isOutdated(central: CentralStore, ip: Ip, { home }: Move): Promise<boolean> {
-    if (leasing.ledger.lease(ip)?.state === "leased" || isOfPool(options.pool, ip)) return false;
-    await central.requireIntact?.();
-    // The node of the address's own block does not answer ARP for it.
-    return resumed.has(ip) && isHosted(options.link, ip, home, true);
-  }
-
   return {
+    observe: options.rollback.observe,
     comingFor: (mac) => awaited.get(mac),
     isAsked: () => isAsked,
     onEnd: (listener) => void (ended = listener),
@@ -177,18 +176,23 @@ export function createMoves(options: MovesOptions): Moves {
     const own = { node, epoch };
     const contestedIn = (all: readonly KnownMove[]): readonly KnownMove[] =>
       all.filter(({ move }) => repairsHere(move, own) && move.repair !== "asked");
-    let moves = await readMoves(central);
+    const [found, rollback] = await Promise.all([
+      readMoves(central),
+      options.rollback.check({ central, member }),
+    ]);
+    let moves = found;
+    options.rollback.note(moves);
     const before = contested;
     contested = new Set(contestedIn(moves).map(({ ip }) => ip));
     // After a conflict, the store may name the node that has given the address up.
-    if (!before.isSubsetOf(contested) && compared !== undefined) compared = OUTDATED;
+    const isDoubtful = !before.isSubsetOf(contested) || rollback?.confirm !== undefined;
+    if (isDoubtful && compared !== undefined) compared = OUTDATED;
     const isFirst = compared !== fence;
     if (isFirst) {
       await compare(central, member);
+      await rollback?.confirm?.();
       moves = await readMoves(central);
     }
-    const moving = new Set(moves.map(({ ip }) => ip));
-    resumed = isFirst ? moving : resumed.intersection(moving);
     await options.contested?.(contestedIn(moves));
     isAsked = moves.some(
       ({ move }) => move.step === "releasing" && move.refused === "" && isSame(move.from, own),
@@ -212,6 +216,11 @@ export function createMoves(options: MovesOptions): Moves {
     options.late(coming.flatMap(({ ip, move }) => (isLate(move) ? ip : [])));
     // What the comparison dropped leaves the store copy in a moment.
     let due: Millis | undefined = isFirst ? SOON : undefined;
+    const isOwn = ({ move }: KnownMove): boolean => isSame(ownerOf(move), own);
+    const waiting = await awaitingChecks(central, moves.filter(isOwn), rollback?.marker);
+    options.waiting(waiting.ips, waiting.nodes);
+    if (waiting.ips.length > 0) due ??= LOCKED;
+    moves = moves.filter(({ ip }) => !waiting.ips.includes(ip));
     // All arrivals share one set-up, so that many VMs can migrate at once.
     const arriving: Ip[] = [];
     // Moves to one node share what is read about it, and so stay in step for the writes that follow.
@@ -221,7 +230,7 @@ export function createMoves(options: MovesOptions): Moves {
       targets.set(to.node, target);
       return target;
     }
-    async function advance({ ip, entry, move }: KnownMove, isOwnWrite = false): Promise<void> {
+    async function advance({ ip, entry, move }: KnownMove): Promise<void> {
       const conditions = [fence, { key: entry.key, is: entry.revision }];
       const make = (changes: readonly KeyChange[]) =>
         store.transaction({ id: randomUUID(), conditions, changes });
@@ -229,7 +238,7 @@ export function createMoves(options: MovesOptions): Moves {
       const record = async (next: Move): Promise<void> => {
         const outcome = await make([{ key: entry.key, value: JSON.stringify(next) }]);
         if (!outcome.made) return void (due = 0);
-        await advance({ ip, entry: { ...entry, revision: outcome.revision }, move: next }, true);
+        await advance({ ip, entry: { ...entry, revision: outcome.revision }, move: next });
       };
       const isLeaving = move.step === "releasing" && isSame(move.from, own);
       if (repairsHere(move, own)) {
@@ -264,9 +273,7 @@ export function createMoves(options: MovesOptions): Moves {
         // Until this stands it may be sent elsewhere, and nothing here may know of it.
         await record(isTaken ? { ...move, refused: HOSTED } : { ...move, step: "arriving" });
       } else if (move.step === "arriving" && isSame(move.to, own)) {
-        const isChecked = resumed.has(ip) || !isOwnWrite;
-        if (isChecked && (await isOutdated(central, ip, move))) due ??= LOCKED;
-        else if (!(await accept(ip, move))) arriving.push(ip);
+        if (!(await accept(ip, move))) arriving.push(ip);
         else if ((await make(arrivalChanges(central, ip, await inPoolFile(ip, isHome)))).made) {
           awaited = new Map([...awaited].filter(([, other]) => other !== ip));
           options.tell({ event: "address.arrived", ip, from: move.from.node });

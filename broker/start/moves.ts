@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { type Ip, type Mac, parseMac } from "#core/address/address.ts";
 import { applicantOf, isKnownMac } from "#core/decide/guest-address.ts";
 import { reservationFor } from "#core/decide/reserve.ts";
+import { inWords } from "#core/errors.ts";
 import type { Change } from "#core/ledger/record.ts";
 import { capabilitiesOf, isCloud } from "#core/platforms.ts";
 import type { Elsewhere } from "#core/ports.ts";
@@ -14,7 +15,7 @@ import { BoundedMap } from "#core/bounded-map.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import { readDepartures } from "#cluster/moves/departures.ts";
 import { openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
-import { RECENT_VMS_FILE } from "#state/member-file.ts";
+import { RECENT_VMS_FILE, SEEN_MOVES_FILE } from "#state/member-file.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import type { Keeper } from "#broker/keeper.ts";
 import type { ProblemReport } from "#broker/telemetry/health.ts";
@@ -25,6 +26,7 @@ import { addressFetcher } from "#broker/moves/fetch-address.ts";
 import { splitFloating } from "#broker/moves/floating-vms.ts";
 import { createFollower } from "#broker/moves/follow-guests.ts";
 import type { Moves } from "#broker/moves/moves.ts";
+import { watchRollback } from "#broker/moves/notice-rollback.ts";
 import { watchStrandedVms } from "#broker/moves/stranded-vms.ts";
 import { handOverDeparted } from "#broker/moves/orderly-stop.ts";
 import { watchOrphans } from "#broker/moves/orphaned-vms.ts";
@@ -82,7 +84,14 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
         `the reservation of ${ip} on ${old} has ended: this node has its block now`,
       ),
   });
-  const moves: Moves = ownMoves(host, parts, departures, (event) => {
+  const rollback = watchRollback({
+    node,
+    path: join(config.stateDir, SEEN_MOVES_FILE),
+    noticed: () => telemetry.log.warn("the store has lost moves, so every node checks it again"),
+    trouble: (thrown) =>
+      telemetry.log.warn(`a restore of the store may go unnoticed: ${inWords(thrown)}`),
+  });
+  const moves: Moves = ownMoves(host, parts, { departures, rollback }, (event) => {
     if (event.event === "address.arrived") returns.note(event.ip);
     if (event.event === "address.left") departures.extend();
     names.touch();
@@ -201,7 +210,7 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
     });
   return {
     moves,
-    tasks: [names, follower, stranded, returns, orphans, recent],
+    tasks: [names, follower, stranded, returns, orphans, recent, rollback],
     reservations: { node, names, orphans, fetch, immovable, joined },
     awaits: (mac) => follower.awaits(mac) || comingFor(mac) !== undefined,
     bring: (vm) => follower.bring(vm),

@@ -30,6 +30,7 @@ import type { Joined } from "#broker/cluster/joined.ts";
 import type { LeaseMirror } from "#broker/cluster/lease-mirror.ts";
 import type { MovePorts } from "#broker/moves/move-ports.ts";
 import { type Moves, createMoves } from "#broker/moves/moves.ts";
+import type { RollbackWatch } from "#broker/moves/notice-rollback.ts";
 import { ownInCloud } from "#broker/moves/own-in-cloud.ts";
 import { type Returns, returnUnused } from "#broker/moves/return-addresses.ts";
 import type { PeerFeedOptions } from "#broker/cluster/peer-feed.ts";
@@ -38,6 +39,7 @@ import type { StoreLink } from "#broker/cluster/store-link.ts";
 
 const [MOVED, LATE, MISSING] = ["moved-addresses", "moves", "missing-addresses"] as const;
 const [HOMELESS, CONTESTED] = ["homeless-addresses", "contested-addresses"] as const;
+const WAITING = "restored-store";
 const MAX_REPORTS = 8;
 /** The cloud changes an interface within a minute. */
 const DETACH_LIMIT = 2 * MINUTE;
@@ -113,7 +115,10 @@ export function returnsOf(host: MovingNode, { joined }: Parts, fetch: FetchAddre
 export function ownMoves(
   host: MovingNode,
   parts: Parts,
-  departures: DepartureList,
+  {
+    departures,
+    rollback,
+  }: { readonly departures: DepartureList; readonly rollback: RollbackWatch },
   changed: (event: BusinessEvent) => void,
 ): Moves {
   const { recorded, pool, peers, health } = host;
@@ -125,6 +130,9 @@ export function ownMoves(
     ports: host.ports,
     link: host.link,
     site: host.site,
+    rollback,
+    waiting: (ips, [other]) =>
+      health.warn(WAITING, other === undefined ? [] : [problemOf(WAITING, { ips, other })]),
     incomplete: (ip, parts) =>
       host.telemetry.log.warn(`the VM of ${ip} has arrived without ${parts.join("; ")}`),
     leasing: host.services.leasing,

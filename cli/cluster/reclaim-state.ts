@@ -2,6 +2,7 @@
 
 import type { Command } from "commander";
 import { readRules } from "#cluster/cluster-settings.ts";
+import { uncheckedNodes } from "#cluster/moves/rollback.ts";
 import { pauseReclaim, resumeReclaim } from "#cluster/reclaim/pause.ts";
 import { readReclaim } from "#cluster/reclaim/reclaim-view.ts";
 import type { Context } from "#cli/context.ts";
@@ -61,6 +62,12 @@ export async function resumeByHand(context: Context, command: Command): Promise<
   await using _store = central.store;
   await resumeReclaim(central);
   const { reclaim } = await readRules(central);
+  const [marker] = await central.store.get([central.keys.rollback]);
+  const [awaited] = await uncheckedNodes(central, marker);
+  if (awaited !== undefined)
+    context.terminal.err(
+      `note: ${oneLine(awaited)} has not checked the restored store, so dead nodes' addresses still wait. Start its broker; if it serves none of them, run this command again\n`,
+    );
   const next =
     reclaim === "manual"
       ? "next: reclaim is manual; free a dead node with cocoon-net node forget\n"

@@ -11,7 +11,13 @@ import { removeConflist } from "#conflist/write.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import { type Step, planFileRemoval } from "#provision/plan.ts";
 import { HOLDERS_FILE } from "#state/holders-file.ts";
-import { MEMBER_FILE, PEERS_FILE, RECENT_VMS_FILE, readPromises } from "#state/member-file.ts";
+import {
+  MEMBER_FILE,
+  PEERS_FILE,
+  RECENT_VMS_FILE,
+  SEEN_MOVES_FILE,
+  readPromises,
+} from "#state/member-file.ts";
 import { NODE_RECORD_FILE } from "#state/node-record.ts";
 import { type PoolFile, readPoolFile, writePoolFile } from "#state/pool-file.ts";
 import { findTeardown } from "#provision/teardown.ts";
@@ -217,7 +223,7 @@ const statePaths = (config: Config, awaitsRelease: boolean): readonly string[] =
   config.guestMtuPath,
   config.additionalMacsPath,
   config.hostsPath,
-  ...[PEERS_FILE, HOLDERS_FILE, RECENT_VMS_FILE]
+  ...[PEERS_FILE, HOLDERS_FILE, RECENT_VMS_FILE, SEEN_MOVES_FILE]
     .map((name) => join(config.stateDir, name))
     .filter((path) => existsSync(path)),
   config.socket,

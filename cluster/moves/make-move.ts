@@ -14,6 +14,7 @@ import { type Move, leavingChanges } from "./move-record.ts";
 import { type SeenAddress, seeAddress } from "./move-view.ts";
 import { withTarget } from "./new-move.ts";
 import { releasedFor } from "./orphans.ts";
+import { requireChecked } from "./rollback.ts";
 
 /** A node that lives does its part within seconds. */
 const NODE_LIMIT: Millis = 2 * MINUTE;
@@ -117,6 +118,7 @@ async function make(
   action: Exclude<MoveAction, "wait">,
 ): Promise<void> {
   const { central } = options;
+  await requireChecked(central, ip, { nodes: [move.to.node], writtenAt: seen.revision });
   switch (action) {
     case "take":
       return takeAway(options, ip, seen, move);

@@ -22,7 +22,7 @@ import {
   readNode,
   readSession,
 } from "#cluster/records.ts";
-import type { Condition, Entry } from "#cluster/store.ts";
+import type { Condition, Entry, Revision } from "#cluster/store.ts";
 import { understood } from "#cluster/understood.ts";
 import { type Move, type MovedLease, ownerOf, readMove } from "./move-record.ts";
 import { type Orphan, isExpired, readOrphan } from "./orphans.ts";
@@ -38,6 +38,8 @@ export interface SeenAddress extends MoveView {
   readonly from: SeenParty | undefined;
   readonly to: SeenParty | undefined;
   readonly move: Move | undefined;
+  /** Of the move's record. */
+  readonly revision: Revision | undefined;
   readonly lease: MovedLease | undefined;
   readonly home: Move["home"];
   /** Its VM ran on a node that is confirmed to be off. */
@@ -100,6 +102,7 @@ export async function seeAddress(
     to,
     underWay: move && aim && { step: move.step, from: move.from, to: aim },
     move,
+    revision: moving?.revision,
     lease: leaseIn(pool),
     home: move?.home ?? homeIn(subnet, landlord && memberOf(landlord)?.gateway),
     conditions: [

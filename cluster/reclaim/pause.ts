@@ -29,6 +29,8 @@ async function write(
   const changes = [
     { key: keys.brake, value },
     { key: keys.pause, ...(brake.suspended !== "" && { value }) },
+    // Without a pause to end, the operator ends the wait for nodes to check a restored store.
+    ...(brake.suspended === "" && view.brake.suspended === "" ? [{ key: keys.rollback }] : []),
   ];
   const conditions = [{ key: keys.brake, is: view.brakeEntry?.revision ?? "absent" }] as const;
   const outcome = await settle(store, conditions, changes);

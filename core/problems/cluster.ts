@@ -36,6 +36,12 @@ export const CLUSTER_PROBLEMS = {
     why: "moving to this node for more than ten minutes: {ips}",
     run: MOVE,
   },
+  "restored-store": {
+    what: "the move of {ips} waits for {other}",
+    why: "the store was restored, and {other} has not checked it yet, so that node may serve the address",
+    advice: "start its broker; if {other} does not serve {ips}",
+    run: "cocoon-net reclaim resume",
+  },
   "missing-addresses": {
     what: "{ips} had moved, and the store did not know where to",
     why: "the store lost keys, or this node's disk is an old copy",

@@ -2,7 +2,6 @@
 
 import { cp, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { mac } from "#test/core/lease-fixtures.ts";
 import { ROUTER } from "#test/demo/site.ts";
@@ -41,6 +40,8 @@ test.each(oneOf(cases))("%s, %s: the first claimant keeps it", async (kind, netw
   await cp(store.folder, backup, { recursive: true });
   await store.start();
 
+  // node-3 does not see the first claims, so it cannot notice the restore.
+  await three.broker.stop();
   const move = (ip: string, to: LocalNode) => to.tryCocoonNet("move", ip, "--to", to.name);
   for (const ip of [web, db]) await expect.poll(() => move(ip, two)).toMatchObject({ code: 0 });
   await run(two, `vm set web --mac ${mac(1)}`);
@@ -54,13 +55,16 @@ test.each(oneOf(cases))("%s, %s: the first claimant keeps it", async (kind, netw
   for (const ip of isRouted ? [] : [web, db]) await expect.poll(answered).toContain(`${ip} `);
 
   // node-2 cannot repair the store while its broker is down.
-  for (const node of [two, three]) await node.broker.stop();
+  await two.broker.stop();
   await store.kill();
   await rm(store.folder, { recursive: true });
   await cp(backup, store.folder, { recursive: true });
   await store.start();
   await three.broker.start();
   await expect.poll(() => run(three, "reserve --list")).toMatch(/VM web.* elsewhere/);
+  await run(three, "reclaim pause");
+  expect((await move(db, three)).stderr).toContain("reclaim is paused");
+  await run(three, "reclaim resume");
   await run(three, `vm set web --mac ${mac(2)}`);
   expect(await undo.use(openVms(three)).boot(mac(2))).not.toBe(web);
   expect((await move(db, three)).stderr).toContain("another node on the link still serves it");
@@ -71,6 +75,57 @@ test.each(oneOf(cases))("%s, %s: the first claimant keeps it", async (kind, netw
   expect(await three.leaseOf(web)).toBeUndefined();
   expect(await sh(site, `ping -c 1 -w 60 ${web}`)).toContain(" 1 received");
 });
+
+const backups = Object.keys(centralServers).flatMap((kind) =>
+  ["before", "after"].map((time) => [kind, time] as const),
+);
+
+test.each(oneOf(backups))(
+  "%s, backup %s the forget: a silent claimant keeps it",
+  async (kind, time) => {
+    await using undo = new AsyncDisposableStack();
+    const { nodes, store, folder } = undo.use(await localCluster(kind, [[], [], []]));
+    const [dead, two, three] = [nodes[0]!, nodes[1]!, nodes[2]!];
+    const web = await run(dead, "reserve --vm web --cluster");
+    const db = await run(dead, "reserve --vm db --cluster");
+    await dead.broker.stop();
+    await dead.plug("down");
+    const forget = (on: LocalNode) => run(on, "node forget node-1 --confirm-powered-off");
+    if (time === "after") await forget(two);
+    const backup = join(folder, "backup");
+    await store.kill();
+    await cp(store.folder, backup, { recursive: true });
+    await store.start();
+    if (time === "before") await forget(two);
+
+    // Only a reservation arrives, so node-2 answers neither ARP nor ping for it.
+    const move = (ip: string, to: LocalNode) => to.tryCocoonNet("move", ip, "--to", to.name);
+    await expect.poll(() => move(web, two)).toMatchObject({ code: 0 });
+    await expect.poll(() => three.via(web)).toBe(nodeAddress(two));
+    for (const node of [two, three]) await node.broker.stop();
+    await store.kill();
+    await rm(store.folder, { recursive: true });
+    await cp(backup, store.folder, { recursive: true });
+    await store.start();
+    if (time === "before") await forget(three);
+    await three.broker.start();
+    await expect.poll(() => run(three, "reserve --list")).toMatch(/VM web.* elsewhere/);
+
+    await run(three, `vm set web --mac ${mac(2)}`);
+    expect(await undo.use(openVms(three)).boot(mac(2))).not.toBe(web);
+    const why = `node-2 may serve ${web}: the store was restored`;
+    expect((await three.tryCocoonNet("status")).stdout).toContain(why);
+    expect((await move(web, three)).stderr).toContain(why);
+
+    // No command is needed once node-2 is back.
+    await two.broker.start();
+    await expect.poll(() => three.via(web)).toBe(nodeAddress(two));
+    await expect.poll(() => move(db, three)).toMatchObject({ code: 0 });
+    await run(two, `vm set web --mac ${mac(1)}`);
+    expect((await startVm(undo, two, mac(1))).end.address).toBe(web);
+    expect(await three.leaseOf(web)).toBeUndefined();
+  },
+);
 
 test("a move in a restored store does not arrive a second time", async () => {
   await using undo = new AsyncDisposableStack();
@@ -108,10 +163,11 @@ test("a move in a restored store does not arrive a second time", async () => {
   const since = () => other.broker.logs().slice(before);
   await other.broker.start();
   await expect.poll(since).toContain("registered in the cluster");
-  // Longer than one check and one arrival.
-  await delay(4_000);
+  const status = async () => (await other.tryCocoonNet("status")).stdout;
+  await expect.poll(status).toContain(`the move of ${ip} waits for node-1`);
   await home.broker.start();
   await expect.poll(() => run(home, "leases --cluster")).toMatch(new RegExp(`${ip} .*node-1`));
+  await expect.poll(status).not.toContain("waits for");
   expect(since()).not.toContain(`${ip} given to`);
   expect(await home.leaseOf(ip)).toMatchObject({ mac: mac(1) });
 });

@@ -68,7 +68,13 @@ test.each(oneOf(Object.entries(centralServers)))(
       ...(await loadConfig({ environment: {}, readFile: () => undefined })),
     };
     const known = Object.keys(PATH_PARTS).map((name) => basename(String(config[name])));
-    const ofCluster = ["member.json", "member-machine.json", "peers.json", "recent-vms.json"];
+    const ofCluster = [
+      "member.json",
+      "member-machine.json",
+      "peers.json",
+      "recent-vms.json",
+      "seen-moves.json",
+    ];
     const others = (await readdir(one.paths.state)).filter(
       (name) => ![...known, ...ofCluster].includes(name),
     );

@@ -7,6 +7,7 @@ import type { Pool } from "#core/address/range.ts";
 import { BrokerError } from "#core/errors.ts";
 import { Ledger } from "#core/ledger/ledger.ts";
 import { createMoves } from "#broker/moves/moves.ts";
+import { watchRollback } from "#broker/moves/notice-rollback.ts";
 import { ownInCloud } from "#broker/moves/own-in-cloud.ts";
 import { poolOf } from "#broker/setup/node-pool.ts";
 import type { Identity } from "#core/cluster/membership.ts";
@@ -119,6 +120,13 @@ export async function startMovingNode(
   };
   let isLocked = false;
   let looks = 0;
+  // Its task does not run, so no file is written. The memory outlasts the node's deaths as the file would.
+  const rollback = watchRollback({
+    node: name,
+    path: "/nonexistent/seen-moves.json",
+    noticed: () => undefined,
+    trouble: () => undefined,
+  });
   const begin = () =>
     createMoves({
       node: name,
@@ -148,6 +156,8 @@ export async function startMovingNode(
       incomplete: () => undefined,
       tell: () => undefined,
       late: () => undefined,
+      rollback,
+      waiting: () => undefined,
     });
 
   let moves = begin();

@@ -1,0 +1,96 @@
+// A store that was rolled back may have lost that an address moved. Until every node has checked it, an address changes hands only
+// if a living node releases it.
+
+import * as z from "zod/mini";
+import type { Ip } from "#core/address/address.ts";
+import { isSame } from "#core/cluster/move.ts";
+import { BrokerError } from "#core/errors.ts";
+import type { CentralStore } from "#cluster/central-store.ts";
+import { readNamed } from "#cluster/read-all.ts";
+import { FORGOTTEN, MAX_NODES } from "#cluster/read-nodes.ts";
+import { brakeIn } from "#cluster/reclaim/reclaim-view.ts";
+import { readAs, readNode } from "#cluster/records.ts";
+import type { Entry, Revision } from "#cluster/store.ts";
+import type { KnownMove } from "./read-moves.ts";
+
+/** `nodes` had received addresses. The store may lack some of these nodes too. */
+const markerSchema = z.object({ nodes: z.array(z.string()) });
+
+export function nodesInMarker(marker: Entry | undefined): readonly string[] {
+  const read = readAs(markerSchema, marker?.value ?? "");
+  return "value" in read ? read.value.nodes : [];
+}
+
+/** Whether the store alone says that the address may go: the record is older than the marker, or no node has released it. */
+function isUnconfirmed({ entry, move }: KnownMove, marker: Entry): boolean {
+  const { step, held = false, refused, repair, places, from, to } = move;
+  if (refused !== "" || (step === "releasing" && !held)) return false;
+  if (entry.revision < marker.revision) return true;
+  return !held && repair === undefined && places.length === 0 && !isSame(from, to);
+}
+
+/** The nodes that are not forgotten, and have not compared their addresses with the store since the marker was written. */
+export async function uncheckedNodes(
+  { store, keys }: CentralStore,
+  marker: Entry | undefined,
+): Promise<readonly string[]> {
+  if (marker === undefined) return [];
+  const [nodes, checks] = await Promise.all([
+    readNamed(store, keys.nodes(), MAX_NODES),
+    readNamed(store, keys.rollbackCheck(), MAX_NODES),
+  ]);
+  const unchecked = new Set([...nodesInMarker(marker), ...nodes.map(({ name }) => name)]);
+  for (const { name, value } of nodes) {
+    const read = readNode(value);
+    if ("value" in read && read.value.status === FORGOTTEN) unchecked.delete(name);
+  }
+  for (const { name, revision } of checks) if (revision > marker.revision) unchecked.delete(name);
+  return [...unchecked];
+}
+
+/** The moves that must wait, and the nodes for which they wait. */
+export async function awaitingChecks(
+  central: CentralStore,
+  moves: readonly KnownMove[],
+  marker: Entry | undefined,
+): Promise<{ readonly ips: readonly Ip[]; readonly nodes: readonly string[] }> {
+  const unconfirmed = moves.filter((one) => marker !== undefined && isUnconfirmed(one, marker));
+  const nodes = unconfirmed.length > 0 ? await uncheckedNodes(central, marker) : [];
+  return { ips: nodes.length === 0 ? [] : unconfirmed.map(({ ip }) => ip), nodes };
+}
+
+interface Exceptions {
+  /** Nodes that need not check the store. */
+  readonly nodes?: readonly string[];
+  /** The revision of the move's record. A record that is newer than the marker need not wait. */
+  readonly writtenAt?: Revision | undefined;
+}
+
+/** Throws `not-ready` while another node may serve `subject` without the store's knowledge. */
+export async function requireChecked(
+  central: CentralStore,
+  subject: string,
+  { nodes = [], writtenAt = 0n }: Exceptions = {},
+): Promise<void> {
+  const [marker] = await central.store.get([central.keys.rollback]);
+  if (marker === undefined || writtenAt > marker.revision) return;
+  const node = (await uncheckedNodes(central, marker)).find((name) => !nodes.includes(name));
+  if (node === undefined) return;
+  throw new BrokerError(
+    "not-ready",
+    `${node} may serve ${subject}: the store was restored, and that node has not checked it yet`,
+    { hint: `start its broker; if ${node} does not serve ${subject}: cocoon-net reclaim resume` },
+  );
+}
+
+/** An operator pauses reclaim after a restore. That also covers a restore which no node has noticed. */
+export async function requireResumed(
+  { store, keys }: CentralStore,
+  subject: string,
+): Promise<void> {
+  const [shared, pause] = await store.get([keys.brake, keys.pause]);
+  if (brakeIn(shared, pause).suspended === "") return;
+  throw new BrokerError("not-ready", `${subject} is a dead node's, and reclaim is paused`, {
+    hint: "when every node is Ready or forgotten: cocoon-net reclaim resume",
+  });
+}

@@ -1,0 +1,84 @@
+// The store is restored to the middle of a move, while the node that has the address by now is down.
+
+import { expect, test } from "vitest";
+import { requireChecked } from "#cluster/moves/rollback.ts";
+import { pauseReclaim, resumeReclaim } from "#cluster/reclaim/pause.ts";
+import { settle } from "#cluster/settle.ts";
+import { put } from "#test/kit/central-client.ts";
+import {
+  ADDRESS,
+  ONE,
+  THREE,
+  TWO,
+  at,
+  begin,
+  expectGuestOn,
+  leaveOnItsWay,
+  strand,
+} from "#test/kit/moving-guest.ts";
+import type { MovingWorld } from "#test/kit/moving-world.ts";
+
+/** Returns a function that puts the address's keys back, and deletes the named ones. */
+async function backUp({ store, keys, nodes }: MovingWorld) {
+  const names = [keys.moves(ADDRESS), keys.single(ADDRESS)];
+  const entries = await store.get(names);
+  return async (lost: readonly string[] = []) => {
+    await nodes[1]!.lookTwice();
+    for (const node of nodes) await node.kill();
+    const kept = names.map((key, index) => ({ key, value: entries[index]!.value }));
+    // This store cannot lower a revision, so the key of the last move goes.
+    await settle(store, [], [...kept, ...[keys.unusual, ...lost].map((key) => ({ key }))]);
+    await nodes[1]!.start();
+    await nodes[1]!.lookTwice();
+  };
+}
+
+async function acceptedThenMovedOn(world: MovingWorld) {
+  await strand(world);
+  const { key, value } = (await world.store.get([world.keys.moves(ADDRESS)]))[0]!;
+  await put(world.store, key, JSON.stringify({ ...JSON.parse(value), step: "accepting" }));
+  const restore = await backUp(world);
+  await world.nodes[1]!.start();
+  await world.move(ADDRESS, TWO);
+  await world.move(ADDRESS, THREE);
+  return restore;
+}
+
+test("the address does not arrive a second time", async () => {
+  await using world = await begin();
+  const restore = await acceptedThenMovedOn(world);
+  await restore();
+  expect(world.holders(ADDRESS)).toEqual(at(THREE));
+
+  for (const index of [0, 2]) await world.nodes[index]!.start();
+  for (const node of world.nodes) await node.lookTwice();
+  expectGuestOn(world, THREE);
+  await expect(requireChecked(world, ADDRESS)).resolves.toBeUndefined();
+});
+
+test("a node that the backup lacks is awaited too, until the operator resumes", async () => {
+  await using world = await begin();
+  const restore = await acceptedThenMovedOn(world);
+  await restore([world.keys.nodes(THREE)]);
+  await world.nodes[0]!.start();
+  await world.nodes[0]!.lookTwice();
+  await world.nodes[1]!.lookTwice();
+  expect(world.holders(ADDRESS)).toEqual(at(THREE));
+  // The end of a pause is not that decision.
+  await pauseReclaim(world, "restore");
+  await resumeReclaim(world);
+  await expect(requireChecked(world, ADDRESS)).rejects.toThrow(`${THREE} may serve ${ADDRESS}`);
+  await resumeReclaim(world);
+  await expect(requireChecked(world, ADDRESS)).resolves.toBeUndefined();
+});
+
+test("the cloud does not take the address from a node that has not checked the store", async () => {
+  await using world = await begin();
+  await leaveOnItsWay(world, TWO);
+  const restore = await backUp(world);
+  await world.move(ADDRESS, TWO);
+  await world.move(ADDRESS, ONE);
+  await restore();
+  await expect(world.move(ADDRESS, TWO)).rejects.toThrow(`${ONE} may serve ${ADDRESS}`);
+  expectGuestOn(world, ONE);
+});
