@@ -45,8 +45,8 @@ export interface ReturnOptions {
   readonly returned: (ip: Ip, home: string | undefined) => void;
   /** The leased addresses whose block has no node, after each look. */
   readonly homeless: (ips: readonly Ip[]) => void;
-  /** The cloud did not take a freed address from this machine. The task tries again. */
-  readonly undetached: (error: BrokerError) => void;
+  /** The cloud did not take these freed addresses from this machine. The task tries again. */
+  readonly undetached: (ips: readonly Ip[], error: BrokerError) => void;
 }
 
 export interface Returns extends Keeper {
@@ -140,7 +140,8 @@ export function returnUnused(options: ReturnOptions): Returns {
   const keeper = createKeeper({
     name: "unused addresses",
     period: PERIOD,
-    trouble: (error) => void (error.code.startsWith("cloud-") && options.undetached(error)),
+    trouble: (error) =>
+      void (error.code.startsWith("cloud-") && options.undetached([...leaving.keys()], error)),
     look,
   });
   return { ...keeper, note: (ip) => void (isLeased(ip) && due.set(ip, 0)) };

@@ -56,7 +56,7 @@ export async function wireCluster(
       health,
       telemetry,
       problems,
-      ports: movePorts(services, host.kernel),
+      ports: movePorts(services, host.kernel, telemetry.log),
       site: siteOf(host, peerRoutes, undefined),
       ...(ipv6 && linkOf(host, peerRoutes, ipv6)),
     },

@@ -9,11 +9,13 @@ import {
   macFromBytes,
 } from "#core/address/address.ts";
 import { BoundedMap } from "#core/bounded-map.ts";
+import { inWords } from "#core/errors.ts";
 import { isOfContainer } from "#core/ledger/lease.ts";
 import { oneAtATime } from "#core/one-at-a-time.ts";
 import type { Millis } from "#core/time.ts";
 import type { MovePorts } from "#broker/moves/move-ports.ts";
 import type { PortKernel } from "#broker/node/port-kernel.ts";
+import type { Telemetry } from "#broker/telemetry/telemetry.ts";
 import type { Services } from "./assemble.ts";
 
 const BROADCAST = macFromBytes(new Uint8Array(6).fill(0xff));
@@ -46,6 +48,7 @@ function twice(send: () => void): void {
 export function movePorts(
   { bridge, guards, staleFlows }: Pick<Services, "bridge" | "guards" | "staleFlows">,
   kernel: Pick<PortKernel, "sendArpReply" | "learnedPort" | "scan">,
+  log: Pick<Telemetry["log"], "warn">,
 ): MovePorts {
   const { table, links } = bridge;
   /** Where a MAC has sent without a lease. The epoch ends with the port's carrier. */
@@ -85,8 +88,11 @@ export function movePorts(
     if (links.bridge === undefined || bridge.isPresent(mac) || !bridge.leases.holds(mac, ip))
       return;
     const question = { wanted: ip, sender: gateway };
-    // After a failure, the VM's next frame places it.
-    kernel.scan(links.bridge, [question], ignore, AbortSignal.timeout(REPEAT)).catch(ignore);
+    const limit = AbortSignal.timeout(REPEAT);
+    kernel.scan(links.bridge, [question], ignore, limit).catch((thrown: unknown) => {
+      if (!limit.aborted)
+        log.warn(`${ip} may be unreachable until its VM sends: ARP failed: ${inWords(thrown)}`);
+    });
   }
 
   /** The VM knows its gateway, and through proxy ARP its neighbours, by the old bridge's MAC. Those of its /24 are corrected. */

@@ -102,8 +102,8 @@ export function returnsOf(host: MovingNode, { joined }: Parts, fetch: FetchAddre
       home === undefined
         ? telemetry.log.info(`${ip} is unused and its block has no node, so it is free again`)
         : telemetry.record({ event: "address.left", ip, to: home }),
-    undetached: (error) =>
-      telemetry.log.warn(`an unused address stays attached to this machine: ${inWords(error)}`),
+    undetached: (ips, error) =>
+      telemetry.log.warn(`the unused ${ips.join(" ")} stays on this machine: ${inWords(error)}`),
     homeless: (ips) =>
       health.warn(
         HOMELESS,

@@ -71,7 +71,7 @@ test("a cloud that does not take a freed address is reported, and asked again", 
     undetached,
   });
   await returns.begin(signal);
-  expect([undetached.mock.calls, returned.mock.calls]).toEqual([[[refusal]], []]);
+  expect([undetached.mock.calls, returned.mock.calls]).toEqual([[[[SPARE], refusal]], []]);
   await returns.begin(signal);
   expect(returned.mock.calls).toEqual([[SPARE, undefined]]);
 });
