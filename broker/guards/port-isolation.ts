@@ -27,6 +27,8 @@ export class PortIsolation {
   readonly #plainPortsOpen: boolean;
   /** The flags that the broker is responsible for, by port. A flag that the operator set on another port stays. */
   readonly #owned = new Map<number, PortFlags>();
+  /** Ports whose flag is an earlier broker's if they turn out to be a VM's. */
+  readonly #presumed = new Set<number>();
 
   constructor(setting: boolean | "strict", plainPortsOpen: boolean) {
     this.#setting = setting;
@@ -43,7 +45,13 @@ export class PortIsolation {
     this.#owned.set(port, owned);
   }
 
+  /** No set says who isolated the port. The broker learns only later whether a veth is a VM's. */
+  presume(port: number): void {
+    this.#presumed.add(port);
+  }
+
   forget(port: number): void {
+    this.#presumed.delete(port);
     this.#owned.delete(port);
   }
 
@@ -54,7 +62,8 @@ export class PortIsolation {
   plan(link: BridgePort, given: PortUser, role?: DirectRole): IsolationPlan {
     const user = this.spares(link) ? "other" : given;
     const { index, name } = link;
-    const { isolated = false, hairpin = false } = this.#owned.get(index) ?? {};
+    const { isolated: wasOwned = false, hairpin = false } = this.#owned.get(index) ?? {};
+    const isolated = (user === "vm" && this.#presumed.delete(index)) || wasOwned;
     const isRouted = user === "vm" && this.byRule;
     const isCovered =
       user === "vm" ? this.#setting !== false : user === "cni-vm" && this.#setting === "strict";

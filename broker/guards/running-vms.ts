@@ -70,6 +70,7 @@ export function recallPorts(
       isolated === undefined &&
       !ports.isolation.spares(link) &&
       (kind === "tun" || ports.vmPorts.has(index));
+    if (isolated === undefined && link.isolated) ports.isolation.presume(index);
     ports.isolation.recall(index, {
       isolated: isVm || isolatedNames.has(name),
       hairpin: (isVm && isFiltered) || hairpin.has(`${name} . ${name}`),

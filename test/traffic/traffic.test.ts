@@ -37,3 +37,14 @@ test("the selections cover every value and every pair", () => {
       );
   }
 });
+
+// Without the bridge family, no set tells the next broker which ports the last one isolated.
+test.concurrent("turning isolation off reaches a running VM on a veth", () =>
+  runScenario({
+    name: "",
+    host: HOSTS.find(({ lacks }) => lacks === "bridge family")!,
+    settings: SETTINGS[0]!,
+    event: EVENTS.find(({ name }) => name === "a changed setting")!,
+    late: false,
+    ipv6: false,
+  }));
