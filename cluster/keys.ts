@@ -56,7 +56,11 @@ export class Keys {
   get recovery(): string {
     return `${this.root}/recovery`;
   }
-  /** Written by a node that has seen changes which the store has lost. */
+  /** Written with each step that a broker takes in a move. No command writes it, so none can hide a rollback. */
+  get lastMove(): string {
+    return `${this.root}/guards/last-move`;
+  }
+  /** Written by a node that has seen moves which the store has lost, and by an operator's pause without a cloud. */
   get rollback(): string {
     return `${this.root}/guards/rollback`;
   }

@@ -84,10 +84,11 @@ export async function readIdentity(path: string, cluster: string, node: string):
  * Keeps why this machine's epoch is over, if the cluster ever said so. A store that was put back to an earlier time does not know it any
  * more, and would take the machine in the place of the one that lives.
  */
-export async function keepEnd(path: string, ended: string): Promise<void> {
-  const before = await readMember(path);
-  if (before !== undefined && before.ended === undefined) await write(path, { ...before, ended });
-}
+export const keepEnd = (path: string, ended: string): Promise<void> =>
+  inTurn(async () => {
+    const before = await readMember(path);
+    if (before !== undefined && before.ended === undefined) await write(path, { ...before, ended });
+  });
 
 /** The epoch that it was in, also when that is over. */
 export const readEpoch = async (path: string): Promise<number> =>
@@ -97,22 +98,23 @@ export const readEpoch = async (path: string): Promise<number> =>
  * What the machine has promised as this member stays; that its time was over does not. Its fence stays in another cluster too, until that
  * one says otherwise: a broker writes the same promise there, and does not write it to the disk again.
  */
-export async function keepIdentity(
+export const keepIdentity = (
   path: string,
   file: Pick<MemberFile, "cluster" | "node" | "instance" | "epoch">,
-): Promise<void> {
-  const before = await readMember(path);
-  const own = before?.instance === file.instance ? before : undefined;
-  await write(path, {
-    ...file,
-    fence: own?.fence,
-    drained: own?.drained,
-    conflict: own?.conflict,
-    disputed: own?.disputed,
-    contested: own?.contested,
-    restored: own?.restored,
+): Promise<void> =>
+  inTurn(async () => {
+    const before = await readMember(path);
+    const own = before?.instance === file.instance ? before : undefined;
+    await write(path, {
+      ...file,
+      fence: own?.fence,
+      drained: own?.drained,
+      conflict: own?.conflict,
+      disputed: own?.disputed,
+      contested: own?.contested,
+      restored: own?.restored,
+    });
   });
-}
 
 /** What keeps the node from giving anything away, whatever it hears. */
 export type Promises = Pick<

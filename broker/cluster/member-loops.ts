@@ -28,7 +28,7 @@ const SWEEP_PACE: Millis = 3 * SECOND;
 const SWEEP_AGAIN: Millis = 24 * HOUR;
 
 export interface LoopOptions extends ReconcilerOptions {
-  readonly moves: Pick<Moves, "look" | "observe">;
+  readonly moves: Pick<Moves, "look">;
   readonly storeLink: StoreLink;
   /** From 0 to 1. */
   readonly random: () => number;
@@ -94,7 +94,6 @@ export function createLoops(
       if (before !== undefined) await options.selfFence.promise(0);
       const due = await pass.runIfDue(async () => {
         reconciled = localState();
-        await options.moves.observe(central);
         const next = await reconciler.reconcile(central);
         // A restored store may hold this node's keys unchanged. The node must reconnect before a VM needs a write.
         if (reconciler.joined !== undefined) await central.requireIntact?.();

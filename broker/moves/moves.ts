@@ -70,7 +70,7 @@ export interface MovesOptions extends AddressStepOptions {
   readonly unreachable?: (central: CentralStore, node: string) => Promise<string | undefined>;
   /** Absent in a cloud. */
   readonly link?: LinkWitness | undefined;
-  readonly rollback: Pick<RollbackWatch, "observe" | "check" | "note">;
+  readonly rollback: Pick<RollbackWatch, "check" | "note">;
   /** The moves that wait until these nodes have checked a restored store, at each look. */
   readonly waiting: (ips: readonly Ip[], nodes: readonly string[]) => void;
   /** Addresses whose way here takes so long that nobody seems to be at it, at each look. */
@@ -80,8 +80,6 @@ export interface MovesOptions extends AddressStepOptions {
 export interface Moves {
   /** Does what is due; answers when it is due again, if soon. Throws what the store throws. */
   look(central: CentralStore, member: Member): Promise<Millis | undefined>;
-  /** Call it before the node registers, because a registration may hide that the store was rolled back. */
-  readonly observe: RollbackWatch["observe"];
   /** The guest's address, if it is on its way here: until then it is given no other one. */
   comingFor(mac: Mac): Ip | undefined;
   /** Whether another node had asked for an address at the last look. */
@@ -155,7 +153,6 @@ export function createMoves(options: MovesOptions): Moves {
   }
 
   return {
-    observe: options.rollback.observe,
     comingFor: (mac) => awaited.get(mac),
     isAsked: () => isAsked,
     onEnd: (listener) => void (ended = listener),
@@ -198,8 +195,14 @@ export function createMoves(options: MovesOptions): Moves {
       ({ move }) => move.step === "releasing" && move.refused === "" && isSame(move.from, own),
     );
     for (const { ip, move } of moves) if (move.refused !== "") ended?.(ip);
+    const isOwn = ({ move }: KnownMove): boolean => isSame(ownerOf(move), own);
+    const waiting = await awaitingChecks(central, moves.filter(isOwn), rollback?.marker);
+    options.waiting(waiting.ips, waiting.nodes);
+    missing = missing.filter((ip) => !waiting.ips.includes(ip));
+    if (waiting.ips.length > 0) options.missing?.(missing);
     // One that was refused ends with that, also when nobody is left to end it.
-    const coming = moves.filter(
+    const ready = moves.filter(({ ip }) => !waiting.ips.includes(ip));
+    const coming = ready.filter(
       ({ move }) => isSame(move.to, own) && move.refused === "" && move.repair !== "taken",
     );
     awaited = new Map(
@@ -215,12 +218,7 @@ export function createMoves(options: MovesOptions): Moves {
     const isLate = ({ since }: Move) => Date.now() - Date.parse(since) > LATE;
     options.late(coming.flatMap(({ ip, move }) => (isLate(move) ? ip : [])));
     // What the comparison dropped leaves the store copy in a moment.
-    let due: Millis | undefined = isFirst ? SOON : undefined;
-    const isOwn = ({ move }: KnownMove): boolean => isSame(ownerOf(move), own);
-    const waiting = await awaitingChecks(central, moves.filter(isOwn), rollback?.marker);
-    options.waiting(waiting.ips, waiting.nodes);
-    if (waiting.ips.length > 0) due ??= LOCKED;
-    moves = moves.filter(({ ip }) => !waiting.ips.includes(ip));
+    let due: Millis | undefined = isFirst ? SOON : ready.length < moves.length ? LOCKED : undefined;
     // All arrivals share one set-up, so that many VMs can migrate at once.
     const arriving: Ip[] = [];
     // Moves to one node share what is read about it, and so stay in step for the writes that follow.
@@ -232,8 +230,9 @@ export function createMoves(options: MovesOptions): Moves {
     }
     async function advance({ ip, entry, move }: KnownMove): Promise<void> {
       const conditions = [fence, { key: entry.key, is: entry.revision }];
+      const lastMove = { key: central.keys.lastMove, value: move.to.node };
       const make = (changes: readonly KeyChange[]) =>
-        store.transaction({ id: randomUUID(), conditions, changes });
+        store.transaction({ id: randomUUID(), conditions, changes: [...changes, lastMove] });
       /** Takes the next step from the new record, without reading it again. */
       const record = async (next: Move): Promise<void> => {
         const outcome = await make([{ key: entry.key, value: JSON.stringify(next) }]);
@@ -281,8 +280,8 @@ export function createMoves(options: MovesOptions): Moves {
         }
       }
     }
-    for (let first = 0; first < moves.length; first += AT_ONCE) {
-      const running = moves.slice(first, first + AT_ONCE).map((one) => advance(one));
+    for (let first = 0; first < ready.length; first += AT_ONCE) {
+      const running = ready.slice(first, first + AT_ONCE).map((one) => advance(one));
       // No step may outlast the look that has failed.
       await Promise.allSettled(running);
       await Promise.all(running);

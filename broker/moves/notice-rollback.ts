@@ -1,10 +1,9 @@
-// Task: keeps on disk the last change of a single address's owner. A store that lacks this change was rolled back.
+// Task: keeps on disk the last step of a move that the node has seen. A store that lacks this step was rolled back.
 
 import { randomUUID } from "node:crypto";
 import * as z from "zod/mini";
 import { BrokerError } from "#core/errors.ts";
 import { SECOND } from "#core/time.ts";
-import type { CentralStore } from "#cluster/central-store.ts";
 import type { KnownMove } from "#cluster/moves/read-moves.ts";
 import { nodesInMarker } from "#cluster/moves/rollback.ts";
 import type { Condition, Entry, KeyChange } from "#cluster/store.ts";
@@ -17,7 +16,7 @@ const MAX_BYTES = 128 * 1024;
 
 const schema = z.object({
   cluster: z.string(),
-  /** Of the key `unusual`, which every move writes. */
+  /** Of the key `lastMove`. */
   revision: z.string().check(z.regex(/^\d+$/)),
   /** The last nodes to which an address went. */
   nodes: z.array(z.string()),
@@ -33,8 +32,6 @@ export interface Rollback {
 }
 
 export interface RollbackWatch extends Keeper {
-  /** Only reads. The next check writes the marker. */
-  readonly observe: (central: CentralStore) => Promise<void>;
   /** The store's last rollback. Writes the marker if no other node has. Throws `stale-call` if another node was faster. */
   check(joined: Membership): Promise<Rollback | undefined>;
   note(moves: readonly KnownMove[]): void;
@@ -51,8 +48,6 @@ interface RollbackOptions {
 export function watchRollback({ node, path, noticed, trouble }: RollbackOptions): RollbackWatch {
   let seen: Seen | undefined;
   let loaded: Promise<unknown> | undefined;
-  /** What the node had seen when it found the store behind. */
-  let lost: Seen | undefined;
   const keeper = createKeeper({
     name: "seen moves",
     settle: SECOND / 4,
@@ -68,41 +63,29 @@ export function watchRollback({ node, path, noticed, trouble }: RollbackOptions)
     if (JSON.stringify(seen) !== before) keeper.touch();
   }
 
-  /** Returns the key `unusual`, and then these keys. */
-  async function read(
-    { store, keys }: CentralStore,
-    others: readonly string[],
-  ): Promise<readonly (Entry | undefined)[]> {
-    await (loaded ??= readJsonFile(path, schema, MAX_BYTES).then((kept) => (seen = kept), trouble));
-    const before = seen;
-    const entries = await store.get([keys.unusual, ...others]);
-    if ((entries[0]?.revision ?? 0n) < BigInt(before?.revision ?? 0)) lost ??= before;
-    return entries;
-  }
-
   async function check(joined: Membership): Promise<Rollback | undefined> {
-    const { keys } = joined.central;
+    await (loaded ??= readJsonFile(path, schema, MAX_BYTES).then((kept) => (seen = kept), trouble));
+    const { store, keys } = joined.central;
     const { cluster } = joined.member;
     const own = keys.rollbackCheck(node);
-    const [last, marker, checked] = await read(joined.central, [keys.rollback, own]);
-    const { nodes = [] } = seen?.cluster === cluster ? seen : {};
+    const [last, marker, checked] = await store.get([keys.lastMove, keys.rollback, own]);
+    const { revision = "0", nodes = [] } = seen?.cluster === cluster ? seen : {};
     const is = marker?.revision ?? "absent";
     const isPending = marker !== undefined && (checked?.revision ?? 0n) < marker.revision;
-    const isBehind = lost?.cluster === cluster;
+    const isBehind = (last?.revision ?? 0n) < BigInt(revision);
     const named = isPending ? nodesInMarker(marker) : [];
     if (isBehind && !(isPending && nodes.every((name) => name === node || named.includes(name)))) {
       const value = JSON.stringify({ nodes: [...new Set([...nodesInMarker(marker), ...nodes])] });
       // A second restore of the same backup must be noticed too.
       const changes = [
         { key: keys.rollback, value },
-        { key: keys.unusual, value: node },
+        { key: keys.lastMove, value: node },
       ];
       await write(joined, { key: keys.rollback, is }, changes);
-      [seen, lost] = [undefined, undefined];
+      seen = undefined;
       noticed();
       return check(joined);
     }
-    lost = undefined;
     if (last !== undefined)
       remember({ cluster, revision: String(last.revision), nodes }, [last.value]);
     const confirm = (): Promise<void> =>
@@ -112,7 +95,6 @@ export function watchRollback({ node, path, noticed, trouble }: RollbackOptions)
 
   return {
     ...keeper,
-    observe: async (central) => void (await read(central, [])),
     check,
     note(moves) {
       const targets = moves.map(({ move }) => move.to.node);

@@ -40,6 +40,8 @@ function tellMoves(
   const blocks = nodes.flatMap((one) => one.blocks.map((prefix) => ({ ...one, prefix })));
   const index = new BlockIndex(blocks);
   for (const { ip, move } of moves.slice(0, MAX_MOVES)) {
+    // The nodes settle a repair themselves, and report a conflict.
+    if (move.repair === "taken" || move.repair === "conflict") continue;
     const [holder] = index.around(ip);
     // In a store that was put back, the record may be older than where the address is.
     const isOver = holder !== undefined && !isSame(holder, ownerOf(move));

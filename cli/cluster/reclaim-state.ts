@@ -1,14 +1,17 @@
 // cocoon-net reclaim: what is on its way back, and the brake.
 
 import type { Command } from "commander";
+import type { CentralStore } from "#cluster/central-store.ts";
 import { readRules } from "#cluster/cluster-settings.ts";
-import { uncheckedNodes } from "#cluster/moves/rollback.ts";
+import { skipCheck, uncheckedNodes } from "#cluster/moves/rollback.ts";
 import { pauseReclaim, resumeReclaim } from "#cluster/reclaim/pause.ts";
 import { readReclaim } from "#cluster/reclaim/reclaim-view.ts";
 import type { Context } from "#cli/context.ts";
 import { showAnswer } from "#cli/output.ts";
 import { formatPairs, formatTable, oneLine } from "#cli/text-table.ts";
 import { relative } from "#cli/time-text.ts";
+
+const MAX_NOTES = 8;
 
 export async function listReclaim(context: Context, command: Command): Promise<void> {
   const central = await context.store(await context.config(command));
@@ -36,6 +39,15 @@ export async function listReclaim(context: Context, command: Command): Promise<v
     ]);
     return `${state}\n${formatTable(["NODE", "EPOCH", "STEP", "BEGUN", "SUBNET", "TAKEN OVER BY"], rows)}`;
   });
+  await noteUnchecked(context, central);
+}
+
+async function noteUnchecked({ terminal }: Context, central: CentralStore): Promise<void> {
+  const [marker] = await central.store.get([central.keys.rollback]);
+  for (const node of (await uncheckedNodes(central, marker)).slice(0, MAX_NOTES).map(oneLine))
+    terminal.err(
+      `note: dead nodes' addresses wait until ${node} has checked the store\nnext: start its broker; if no address has moved to ${node} since the backup: cocoon-net reclaim resume --without ${node}\n`,
+    );
 }
 
 function nameIn(text: string): string {
@@ -57,17 +69,20 @@ export async function pauseByHand(
   context.terminal.err("done: reclaim is paused\nnext: cocoon-net reclaim resume\n");
 }
 
-export async function resumeByHand(context: Context, command: Command): Promise<void> {
+export async function resumeByHand(
+  context: Context,
+  command: Command,
+  without: string | undefined,
+): Promise<void> {
   const central = await context.store(await context.config(command));
   await using _store = central.store;
+  if (without !== undefined) {
+    await skipCheck(central, without);
+    context.terminal.err(`note: nothing waits for ${oneLine(without)} any more\n`);
+  }
   await resumeReclaim(central);
   const { reclaim } = await readRules(central);
-  const [marker] = await central.store.get([central.keys.rollback]);
-  const [awaited] = await uncheckedNodes(central, marker);
-  if (awaited !== undefined)
-    context.terminal.err(
-      `note: ${oneLine(awaited)} has not checked the restored store, so dead nodes' addresses still wait. Start its broker; if it serves none of them, run this command again\n`,
-    );
+  await noteUnchecked(context, central);
   const next =
     reclaim === "manual"
       ? "next: reclaim is manual; free a dead node with cocoon-net node forget\n"

@@ -44,15 +44,18 @@ function pauseCommand(context: Context): Command {
 }
 
 function resumeCommand(context: Context): Command {
-  const command = new Command("resume").description(
-    "resume reclaim, also for nodes that fell silent together",
-  );
+  const command = new Command("resume")
+    .description("resume reclaim, also for nodes that fell silent together")
+    .addOption(
+      new Option("--without <node>", "stop waiting for this node to check a restored store"),
+    );
   addSettings(command, "reclaim").addHelpText(
     "after",
     "\nExamples:\n  cocoon-net reclaim resume\n\nThe reclaimer still asks the cloud whether each machine is off.",
   );
   return command.action(async () => {
     const { resumeByHand } = await import("#cli/cluster/reclaim-state.ts");
-    await resumeByHand(context, command);
+    const { without }: { without?: string } = command.opts();
+    await resumeByHand(context, command, without);
   });
 }

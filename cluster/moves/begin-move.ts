@@ -13,7 +13,7 @@ import { singleOn } from "./cloud-part.ts";
 import { leavingChanges } from "./move-record.ts";
 import { type SeenAddress, type SeenParty, seeAddress } from "./move-view.ts";
 import { moveBetween } from "./new-move.ts";
-import { requireChecked, requireResumed } from "./rollback.ts";
+import { requireChecked } from "./rollback.ts";
 
 /** Each looks at everything anew. */
 const TRIES = 8;
@@ -43,8 +43,6 @@ export async function beginMove(
   const orphan = isClaimed(order) && !namesOrphan(order, seen) ? undefined : seen.orphan;
   if (isClaimed(order)) requireCheck(ip, seen, from, orphan !== undefined);
   if (from.isOver && orphan?.vm?.reservation !== undefined) requireRecords(ip, seen.to);
-  // A cloud gives an address to one machine only.
-  if (from.isOver && !isCloud(seen.to.platform)) await requireResumed(central, ip);
   if (from.isOver) await requireChecked(central, ip, { nodes: [from.node] });
   if (isCloud(seen.to.platform)) await refuseCollisionOn(central, to);
   if (isCloud(seen.to.platform)) await checkCloud(hands, ip, [from, seen.to], signal);

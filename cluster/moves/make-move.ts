@@ -3,7 +3,7 @@
 import type { Ip } from "#core/address/address.ts";
 import { type MoveAction, isSame, nextMoveAction } from "#core/cluster/move.ts";
 import { BrokerError } from "#core/errors.ts";
-import { MINUTE, type Millis } from "#core/time.ts";
+import { MINUTE, type Millis, SECOND } from "#core/time.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { settle } from "#cluster/settle.ts";
 import type { Condition, KeyChange } from "#cluster/store.ts";
@@ -18,6 +18,8 @@ import { requireChecked } from "./rollback.ts";
 
 /** A node that lives does its part within seconds. */
 const NODE_LIMIT: Millis = 2 * MINUTE;
+/** Running nodes have checked a restored store by then. */
+const CHECK_LIMIT: Millis = 5 * SECOND;
 /** Times that the cloud is told to bring an address to the node that has it. */
 const MOST_TOLD = 3;
 /** Changes that one command asks of the cloud. An undisturbed move needs two. */
@@ -79,6 +81,8 @@ export async function finishMove(options: MoveOptions, order: MoveOrder): Promis
     const action = await nextAction(options, order.ip, seen, move);
     if ((action === "take" || action === "give") && ++changes > MOST_CHANGES)
       throw notKept(order.ip);
+    if (action !== "wait" || now() - since > CHECK_LIMIT)
+      await requireChecked(central, order.ip, { begun: { move, revision: seen.revision ?? 0n } });
     if (action !== "wait") await make(options, order.ip, seen, move, action);
     else if (now() - since > ((step === "releasing" && options.releaseLimit) || NODE_LIMIT))
       throw await giveUp(central, order.ip, seen, move);
@@ -118,7 +122,6 @@ async function make(
   action: Exclude<MoveAction, "wait">,
 ): Promise<void> {
   const { central } = options;
-  await requireChecked(central, ip, { nodes: [move.to.node], writtenAt: seen.revision });
   switch (action) {
     case "take":
       return takeAway(options, ip, seen, move);

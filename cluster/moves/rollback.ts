@@ -8,9 +8,10 @@ import { BrokerError } from "#core/errors.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { readNamed } from "#cluster/read-all.ts";
 import { FORGOTTEN, MAX_NODES } from "#cluster/read-nodes.ts";
-import { brakeIn } from "#cluster/reclaim/reclaim-view.ts";
 import { readAs, readNode } from "#cluster/records.ts";
+import { settle } from "#cluster/settle.ts";
 import type { Entry, Revision } from "#cluster/store.ts";
+import type { Move } from "./move-record.ts";
 import type { KnownMove } from "./read-moves.ts";
 
 /** `nodes` had received addresses. The store may lack some of these nodes too. */
@@ -22,10 +23,10 @@ export function nodesInMarker(marker: Entry | undefined): readonly string[] {
 }
 
 /** Whether the store alone says that the address may go: the record is older than the marker, or no node has released it. */
-function isUnconfirmed({ entry, move }: KnownMove, marker: Entry): boolean {
+function isUnconfirmed(move: Move, writtenAt: Revision, marker: Entry): boolean {
   const { step, held = false, refused, repair, places, from, to } = move;
   if (refused !== "" || (step === "releasing" && !held)) return false;
-  if (entry.revision < marker.revision) return true;
+  if (writtenAt < marker.revision) return true;
   return !held && repair === undefined && places.length === 0 && !isSame(from, to);
 }
 
@@ -54,7 +55,9 @@ export async function awaitingChecks(
   moves: readonly KnownMove[],
   marker: Entry | undefined,
 ): Promise<{ readonly ips: readonly Ip[]; readonly nodes: readonly string[] }> {
-  const unconfirmed = moves.filter((one) => marker !== undefined && isUnconfirmed(one, marker));
+  const unconfirmed = moves.filter(
+    ({ move, entry }) => marker !== undefined && isUnconfirmed(move, entry.revision, marker),
+  );
   const nodes = unconfirmed.length > 0 ? await uncheckedNodes(central, marker) : [];
   return { ips: nodes.length === 0 ? [] : unconfirmed.map(({ ip }) => ip), nodes };
 }
@@ -62,35 +65,37 @@ export async function awaitingChecks(
 interface Exceptions {
   /** Nodes that need not check the store. */
   readonly nodes?: readonly string[];
-  /** The revision of the move's record. A record that is newer than the marker need not wait. */
-  readonly writtenAt?: Revision | undefined;
+  /** A move under way, with the revision of its record. It waits only if it is unconfirmed. */
+  readonly begun?: { readonly move: Move; readonly revision: Revision };
 }
 
 /** Throws `not-ready` while another node may serve `subject` without the store's knowledge. */
 export async function requireChecked(
   central: CentralStore,
   subject: string,
-  { nodes = [], writtenAt = 0n }: Exceptions = {},
+  { nodes = [], begun }: Exceptions = {},
 ): Promise<void> {
   const [marker] = await central.store.get([central.keys.rollback]);
-  if (marker === undefined || writtenAt > marker.revision) return;
+  if (marker === undefined) return;
+  if (begun !== undefined && !isUnconfirmed(begun.move, begun.revision, marker)) return;
   const node = (await uncheckedNodes(central, marker)).find((name) => !nodes.includes(name));
   if (node === undefined) return;
   throw new BrokerError(
     "not-ready",
     `${node} may serve ${subject}: the store was restored, and that node has not checked it yet`,
-    { hint: `start its broker; if ${node} does not serve ${subject}: cocoon-net reclaim resume` },
+    {
+      hint: `start its broker; if no address has moved to ${node} since the backup: cocoon-net reclaim resume --without ${node}`,
+    },
   );
 }
 
-/** An operator pauses reclaim after a restore. That also covers a restore which no node has noticed. */
-export async function requireResumed(
-  { store, keys }: CentralStore,
-  subject: string,
-): Promise<void> {
-  const [shared, pause] = await store.get([keys.brake, keys.pause]);
-  if (brakeIn(shared, pause).suspended === "") return;
-  throw new BrokerError("not-ready", `${subject} is a dead node's, and reclaim is paused`, {
-    hint: "when every node is Ready or forgotten: cocoon-net reclaim resume",
-  });
+/** The operator's word replaces the node's check. Throws `unknown-lease` if nothing waits for that node. */
+export async function skipCheck(central: CentralStore, node: string): Promise<void> {
+  const { store, keys } = central;
+  const [marker] = await store.get([keys.rollback]);
+  if (!(await uncheckedNodes(central, marker)).includes(node))
+    throw new BrokerError("unknown-lease", `nothing waits for a node ${node} to check the store`, {
+      hint: "cocoon-net reclaim list names the nodes that have not checked it",
+    });
+  await settle(store, [], [{ key: keys.rollbackCheck(node), value: "{}" }]);
 }

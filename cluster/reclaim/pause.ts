@@ -1,8 +1,12 @@
 // A person's hand on the brake: nothing is taken from any node while it is on.
 
 import { BrokerError } from "#core/errors.ts";
+import { isCloud } from "#core/platforms.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
+import { readClusterConfig } from "#cluster/records.ts";
 import { settle } from "#cluster/settle.ts";
+import type { KeyChange } from "#cluster/store.ts";
+import { understood } from "#cluster/understood.ts";
 import { readReclaim } from "./reclaim-view.ts";
 import { type Brake, NO_BRAKE } from "./saga-record.ts";
 
@@ -29,8 +33,7 @@ async function write(
   const changes = [
     { key: keys.brake, value },
     { key: keys.pause, ...(brake.suspended !== "" && { value }) },
-    // Without a pause to end, the operator ends the wait for nodes to check a restored store.
-    ...(brake.suspended === "" && view.brake.suspended === "" ? [{ key: keys.rollback }] : []),
+    ...(brake.suspended === "" ? [] : await checkAfterPause(central)),
   ];
   const conditions = [{ key: keys.brake, is: view.brakeEntry?.revision ?? "absent" }] as const;
   const outcome = await settle(store, conditions, changes);
@@ -42,4 +45,11 @@ async function write(
         hint: "check it with cocoon-net reclaim list, then run this command again",
       },
     );
+}
+
+/** Without a cloud, an operator pauses after a restore of the store. No node may have noticed it, so all check the store now. */
+async function checkAfterPause({ store, keys }: CentralStore): Promise<readonly KeyChange[]> {
+  const [config, marker] = await store.get([keys.config, keys.rollback]);
+  if (isCloud(understood(keys, config, readClusterConfig)?.platform)) return [];
+  return [{ key: keys.rollback, value: marker?.value ?? JSON.stringify({ nodes: [] }) }];
 }

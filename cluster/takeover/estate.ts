@@ -4,6 +4,7 @@ import { formatPrefix } from "#core/address/prefix.ts";
 import { type Terms, takeoverTerms } from "#core/cluster/takeover.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
+import { requireChecked } from "#cluster/moves/rollback.ts";
 import { FORGOTTEN } from "#cluster/read-nodes.ts";
 import { type Saga, newStep, readSaga } from "#cluster/reclaim/saga-record.ts";
 import { readNode } from "#cluster/records.ts";
@@ -52,6 +53,7 @@ export async function readEstate(
     throw new BrokerError("not-confirmed", `the addresses of ${node} are already being freed`, {
       hint: "set this machine up with cocoon-net init; cocoon-net reclaim list shows the progress",
     });
+  await requireChecked(central, `addresses of ${node}`, { nodes: [node] });
   const { machine = {}, eniIDs = [], fence = 0 } = begun ?? record ?? {};
   const place = await readPlace(central, {
     node,

@@ -5,7 +5,6 @@ import { SECOND } from "#core/time.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { readRules } from "#cluster/cluster-settings.ts";
 import { type Newcomer, identify, settleNewcomer } from "#cluster/join.ts";
-import { requireChecked } from "#cluster/moves/rollback.ts";
 import { readNode } from "#cluster/records.ts";
 import type { Member } from "#cluster/registration.ts";
 import type { Session } from "#cluster/store.ts";
@@ -41,7 +40,6 @@ export async function takeOver(options: TakingOver): Promise<Member> {
     changes: [],
   };
   const applicant = { ...newcomer, subnet, serves: true, inherits };
-  await requireChecked(central, `addresses of ${estate.node}`, { nodes: [estate.node, node] });
   const { instance } = await settleNewcomer(central, applicant);
   const token = await claim(central, estate, { node, instance }, session);
   const taken = await takeAway({ ...options, token });

@@ -39,8 +39,8 @@ export const CLUSTER_PROBLEMS = {
   "restored-store": {
     what: "the move of {ips} waits for {other}",
     why: "the store was restored, and {other} has not checked it yet, so that node may serve the address",
-    advice: "start its broker; if {other} does not serve {ips}",
-    run: "cocoon-net reclaim resume",
+    advice: "start its broker; if no address has moved to {other} since the backup",
+    run: "cocoon-net reclaim resume --without {other}",
   },
   "missing-addresses": {
     what: "{ips} had moved, and the store did not know where to",
@@ -52,7 +52,8 @@ export const CLUSTER_PROBLEMS = {
     severity: "problem",
     what: "{ip} is in use on this node and on {other}, so neither allocates it",
     why: "their records differ, because the store or a node's disk was restored",
-    advice: "on one of the two nodes, stop the VM or pod, and remove its lease and reservation",
+    advice:
+      "on one of the two nodes, stop the VM or pod, and remove its lease and reservation with leases --forget and reserve --remove",
   },
   "homeless-addresses": {
     what: "outside hosts may not reach {ips}",

@@ -1,12 +1,14 @@
 // The store is restored to the middle of a move, while the node that has the address by now is down.
 
 import { expect, test } from "vitest";
-import { requireChecked } from "#cluster/moves/rollback.ts";
+import { requireChecked, skipCheck } from "#cluster/moves/rollback.ts";
 import { pauseReclaim, resumeReclaim } from "#cluster/reclaim/pause.ts";
 import { settle } from "#cluster/settle.ts";
+import { readEstate } from "#cluster/takeover/estate.ts";
 import { put } from "#test/kit/central-client.ts";
 import {
   ADDRESS,
+  GUEST,
   ONE,
   THREE,
   TWO,
@@ -27,7 +29,9 @@ async function backUp({ store, keys, nodes }: MovingWorld) {
     for (const node of nodes) await node.kill();
     const kept = names.map((key, index) => ({ key, value: entries[index]!.value }));
     // This store cannot lower a revision, so the key of the last move goes.
-    await settle(store, [], [...kept, ...[keys.unusual, ...lost].map((key) => ({ key }))]);
+    await settle(store, [], [...kept, ...[keys.lastMove, ...lost].map((key) => ({ key }))]);
+    // Commands and registrations write this key before any node has looked.
+    await put(store, keys.unusual);
     await nodes[1]!.start();
     await nodes[1]!.lookTwice();
   };
@@ -49,6 +53,12 @@ test("the address does not arrive a second time", async () => {
   const restore = await acceptedThenMovedOn(world);
   await restore();
   expect(world.holders(ADDRESS)).toEqual(at(THREE));
+  // Its VM may take another address meanwhile, and a command names the cause.
+  expect(world.nodes[1]!.awaits(GUEST)).toBe(false);
+  const now = () => performance.now() * 10;
+  await expect(world.move(ADDRESS, TWO, world.hands, { now })).rejects.toThrow("may serve");
+  await settle(world.store, [], [{ key: world.keys.sessions(ONE) }]);
+  await expect(readEstate(world, ONE, true)).rejects.toThrow(`${THREE} may serve addresses of`);
 
   for (const index of [0, 2]) await world.nodes[index]!.start();
   for (const node of world.nodes) await node.lookTwice();
@@ -56,7 +66,7 @@ test("the address does not arrive a second time", async () => {
   await expect(requireChecked(world, ADDRESS)).resolves.toBeUndefined();
 });
 
-test("a node that the backup lacks is awaited too, until the operator resumes", async () => {
+test("a node that the backup lacks is awaited too, until the operator excuses it", async () => {
   await using world = await begin();
   const restore = await acceptedThenMovedOn(world);
   await restore([world.keys.nodes(THREE)]);
@@ -68,7 +78,8 @@ test("a node that the backup lacks is awaited too, until the operator resumes", 
   await pauseReclaim(world, "restore");
   await resumeReclaim(world);
   await expect(requireChecked(world, ADDRESS)).rejects.toThrow(`${THREE} may serve ${ADDRESS}`);
-  await resumeReclaim(world);
+  await expect(skipCheck(world, ONE)).rejects.toThrow(`nothing waits for a node ${ONE}`);
+  await skipCheck(world, THREE);
   await expect(requireChecked(world, ADDRESS)).resolves.toBeUndefined();
 });
 

@@ -39,7 +39,7 @@ test.each([
     }),
     about: () => ({}),
     selfFence: openFence,
-    moves: { look: async () => undefined, observe: async () => undefined },
+    moves: { look: async () => undefined },
     replaced: async () => false,
     random: () => 0,
     joined: () => settled.resolve(),

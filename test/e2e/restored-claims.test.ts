@@ -63,8 +63,13 @@ test.each(oneOf(cases))("%s, %s: the first claimant keeps it", async (kind, netw
   await three.broker.start();
   await expect.poll(() => run(three, "reserve --list")).toMatch(/VM web.* elsewhere/);
   await run(three, "reclaim pause");
-  expect((await move(db, three)).stderr).toContain("reclaim is paused");
-  await run(three, "reclaim resume");
+  const { stderr } = await move(db, three);
+  expect(stderr).toContain(`node-2 may serve ${db}`);
+  expect((await three.tryCocoonNet("reclaim", "resume")).stderr).toContain(
+    "until node-2 has checked",
+  );
+  // The operator is wrong about node-2, so only ARP or ping is left.
+  await run(three, /cocoon-net (reclaim resume .*)/.exec(stderr)![1]!);
   await run(three, `vm set web --mac ${mac(2)}`);
   expect(await undo.use(openVms(three)).boot(mac(2))).not.toBe(web);
   expect((await move(db, three)).stderr).toContain("another node on the link still serves it");

@@ -76,7 +76,7 @@ export function startMember(
     mirror,
     about: () => about,
     selfFence,
-    moves: { look: async () => undefined, observe: async () => undefined },
+    moves: { look: async () => undefined },
     async replaced({ message }, isSetAside) {
       await selfFence.lost(message, isSetAside);
       return false;
