@@ -82,7 +82,7 @@ export async function requireChecked(
   if (node === undefined) return;
   throw new BrokerError(
     "not-ready",
-    `${node} may serve ${subject}: the store was restored, and that node has not checked it yet`,
+    `${node} may serve ${subject}: it has not checked the store since a restore or a pause of reclaim`,
     {
       hint: `start its broker; if no address has moved to ${node} since the backup: cocoon-net reclaim resume --without ${node}`,
     },

@@ -38,7 +38,7 @@ export const CLUSTER_PROBLEMS = {
   },
   "restored-store": {
     what: "the move of {ips} waits for {other}",
-    why: "the store was restored, and {other} has not checked it yet, so that node may serve the address",
+    why: "{other} may serve the address: it has not checked the store since a restore or a pause of reclaim",
     advice: "start its broker; if no address has moved to {other} since the backup",
     run: "cocoon-net reclaim resume --without {other}",
   },

@@ -118,7 +118,7 @@ test.each(oneOf(backups))(
 
     await run(three, `vm set web --mac ${mac(2)}`);
     expect(await undo.use(openVms(three)).boot(mac(2))).not.toBe(web);
-    const why = `node-2 may serve ${web}: the store was restored`;
+    const why = `node-2 may serve ${web}: it has not checked the store`;
     expect((await three.tryCocoonNet("status")).stdout).toContain(why);
     expect((await move(web, three)).stderr).toContain(why);
 

@@ -88,6 +88,24 @@ scenarios({
     expect(await two.leaseOf(ip)).toMatchObject({ mac: client(1) });
   },
 
+  async "an interrupted move waits for a silent node after a pause"() {
+    await using cluster = await twoNodes();
+    const { one, two } = cluster;
+    await using vms = openVms(one);
+    const ip = await vms.boot(client(1));
+    await cluster.copied(ip);
+    process.kill(two.broker.pid(), "SIGSTOP");
+    {
+      await using _move = one.startCocoonNet("move", ip, "--to", "node-2");
+      await expect.poll(() => one.broker.logs()).toContain(`${ip} went to node node-2`);
+    }
+    await one.broker.stop();
+    await one.cocoonNet("reclaim", "pause");
+    process.kill(two.broker.pid(), "SIGCONT");
+    await followRemedy(two, "restored-store");
+    await expect.poll(() => two.leaseOf(ip)).toMatchObject({ mac: client(1) });
+  },
+
   async "the store is down, and a VM's address cannot be fetched"() {
     await using cluster = await twoNodes(["--follow"]);
     const { one, two, store } = cluster;
