@@ -60,6 +60,8 @@ export class Keys {
   get lastMove(): string {
     return `${this.root}/guards/last-move`;
   }
+  /** Written with `lastMove`, by this node alone. After a rollback, the steps of other nodes leave it old. */
+  readonly lastMoveBy = (node = ""): string => `${this.lastMove}/${node}`;
   /** Written by a node that has seen moves which the store has lost, and by an operator's pause without a cloud. */
   get rollback(): string {
     return `${this.root}/guards/rollback`;

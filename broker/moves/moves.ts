@@ -22,7 +22,7 @@ import {
   ownerOf,
 } from "#cluster/moves/move-record.ts";
 import { type KnownMove, readMoves } from "#cluster/moves/read-moves.ts";
-import { awaitingChecks } from "#cluster/moves/rollback.ts";
+import { awaitingChecks, lastStep } from "#cluster/moves/rollback.ts";
 import { readBlock, readSession } from "#cluster/records.ts";
 import type { Member } from "#cluster/registration.ts";
 import { type Condition, type KeyChange, MAX_PAGE } from "#cluster/store.ts";
@@ -230,9 +230,9 @@ export function createMoves(options: MovesOptions): Moves {
     }
     async function advance({ ip, entry, move }: KnownMove): Promise<void> {
       const conditions = [fence, { key: entry.key, is: entry.revision }];
-      const lastMove = { key: central.keys.lastMove, value: move.to.node };
+      const last = lastStep(central, node, move.to.node);
       const make = (changes: readonly KeyChange[]) =>
-        store.transaction({ id: randomUUID(), conditions, changes: [...changes, lastMove] });
+        store.transaction({ id: randomUUID(), conditions, changes: [...changes, ...last] });
       /** Takes the next step from the new record, without reading it again. */
       const record = async (next: Move): Promise<void> => {
         const outcome = await make([{ key: entry.key, value: JSON.stringify(next) }]);

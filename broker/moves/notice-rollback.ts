@@ -5,7 +5,8 @@ import * as z from "zod/mini";
 import { BrokerError } from "#core/errors.ts";
 import { SECOND } from "#core/time.ts";
 import type { KnownMove } from "#cluster/moves/read-moves.ts";
-import { nodesInMarker } from "#cluster/moves/rollback.ts";
+import { lastStep, lastStepSchema, nodesInMarker } from "#cluster/moves/rollback.ts";
+import { readAs } from "#cluster/records.ts";
 import type { Condition, Entry, KeyChange } from "#cluster/store.ts";
 import { readJsonFile, writeJsonFile } from "#state/json-file.ts";
 import type { Joined } from "#broker/cluster/joined.ts";
@@ -16,7 +17,8 @@ const MAX_BYTES = 128 * 1024;
 
 const schema = z.object({
   cluster: z.string(),
-  /** Of the key `lastMove`. */
+  /** The node that took the last step, and the revision of that step. */
+  by: z.string(),
   revision: z.string().check(z.regex(/^\d+$/)),
   /** The last nodes to which an address went. */
   nodes: z.array(z.string()),
@@ -56,6 +58,10 @@ export function watchRollback({ node, path, noticed, trouble }: RollbackOptions)
     look: async () => (seen === undefined ? undefined : writeJsonFile(path, seen)),
   });
 
+  async function load(): Promise<void> {
+    seen = await readJsonFile(path, schema, MAX_BYTES, () => new Error(`${path} is damaged`));
+  }
+
   function remember(next: Seen, targets: readonly string[]): void {
     const nodes = [...new Set([...next.nodes, ...targets])].slice(-MAX_NAMES);
     const before = JSON.stringify(seen);
@@ -64,30 +70,31 @@ export function watchRollback({ node, path, noticed, trouble }: RollbackOptions)
   }
 
   async function check(joined: Membership): Promise<Rollback | undefined> {
-    await (loaded ??= readJsonFile(path, schema, MAX_BYTES).then((kept) => (seen = kept), trouble));
+    await (loaded ??= load().catch(trouble));
     const { store, keys } = joined.central;
     const { cluster } = joined.member;
     const own = keys.rollbackCheck(node);
-    const [last, marker, checked] = await store.get([keys.lastMove, keys.rollback, own]);
-    const { revision = "0", nodes = [] } = seen?.cluster === cluster ? seen : {};
+    const { by = node, revision = "0", nodes = [] } = seen?.cluster === cluster ? seen : {};
+    const asked = [keys.lastMove, keys.lastMoveBy(by), keys.rollback, own];
+    const [last, lastSeen, marker, checked] = await store.get(asked);
     const is = marker?.revision ?? "absent";
     const isPending = marker !== undefined && (checked?.revision ?? 0n) < marker.revision;
-    const isBehind = (last?.revision ?? 0n) < BigInt(revision);
+    const isBehind = (lastSeen?.revision ?? 0n) < BigInt(revision);
     const named = isPending ? nodesInMarker(marker) : [];
     if (isBehind && !(isPending && nodes.every((name) => name === node || named.includes(name)))) {
       const value = JSON.stringify({ nodes: [...new Set([...nodesInMarker(marker), ...nodes])] });
       // A second restore of the same backup must be noticed too.
-      const changes = [
-        { key: keys.rollback, value },
-        { key: keys.lastMove, value: node },
-      ];
+      const changes = [{ key: keys.rollback, value }, ...lastStep(joined.central, node, node)];
       await write(joined, { key: keys.rollback, is }, changes);
       seen = undefined;
       noticed();
       return check(joined);
     }
-    if (last !== undefined)
-      remember({ cluster, revision: String(last.revision), nodes }, [last.value]);
+    const step = readAs(lastStepSchema, last?.value ?? "");
+    if (last !== undefined && "value" in step) {
+      const next = { cluster, by: step.value.by, revision: String(last.revision), nodes };
+      remember(next, [step.value.to]);
+    }
     const confirm = (): Promise<void> =>
       write(joined, { key: keys.rollback, is }, [{ key: own, value: "{}" }]);
     return marker && { marker, confirm: isPending ? confirm : undefined };

@@ -10,9 +10,20 @@ import { readNamed } from "#cluster/read-all.ts";
 import { FORGOTTEN, MAX_NODES } from "#cluster/read-nodes.ts";
 import { readAs, readNode } from "#cluster/records.ts";
 import { settle } from "#cluster/settle.ts";
-import type { Entry, Revision } from "#cluster/store.ts";
+import type { Entry, KeyChange, Revision } from "#cluster/store.ts";
 import type { Move } from "./move-record.ts";
 import type { KnownMove } from "./read-moves.ts";
+
+/** The node `by` took the step, in a move to the node `to`. */
+export const lastStepSchema = z.object({ by: z.string(), to: z.string() });
+
+/** The keys that a node writes with each step of a move. */
+export function lastStep({ keys }: CentralStore, by: string, to: string): readonly KeyChange[] {
+  return [
+    { key: keys.lastMove, value: JSON.stringify({ by, to }) },
+    { key: keys.lastMoveBy(by), value: "{}" },
+  ];
+}
 
 /** `nodes` had received addresses. The store may lack some of these nodes too. */
 const markerSchema = z.object({ nodes: z.array(z.string()) });

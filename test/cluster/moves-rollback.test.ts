@@ -1,10 +1,13 @@
 // The store is restored to the middle of a move, while the node that has the address by now is down.
 
+import { writeFile } from "node:fs/promises";
 import { expect, test } from "vitest";
-import { requireChecked, skipCheck } from "#cluster/moves/rollback.ts";
+import { lastStep, requireChecked, skipCheck } from "#cluster/moves/rollback.ts";
 import { pauseReclaim, resumeReclaim } from "#cluster/reclaim/pause.ts";
 import { settle } from "#cluster/settle.ts";
+import type { KeyChange } from "#cluster/store.ts";
 import { readEstate } from "#cluster/takeover/estate.ts";
+import { watchRollback } from "#broker/moves/notice-rollback.ts";
 import { put } from "#test/kit/central-client.ts";
 import {
   ADDRESS,
@@ -19,17 +22,20 @@ import {
   strand,
 } from "#test/kit/moving-guest.ts";
 import type { MovingWorld } from "#test/kit/moving-world.ts";
+import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 
 /** Returns a function that puts the address's keys back, and deletes the named ones. */
 async function backUp({ store, keys, nodes }: MovingWorld) {
   const names = [keys.moves(ADDRESS), keys.single(ADDRESS)];
   const entries = await store.get(names);
-  return async (lost: readonly string[] = []) => {
+  return async (lost: readonly string[] = [], afterwards: readonly KeyChange[] = []) => {
     await nodes[1]!.lookTwice();
     for (const node of nodes) await node.kill();
     const kept = names.map((key, index) => ({ key, value: entries[index]!.value }));
-    // This store cannot lower a revision, so the key of the last move goes.
-    await settle(store, [], [...kept, ...[keys.lastMove, ...lost].map((key) => ({ key }))]);
+    // This store cannot lower a revision, so the keys of the last move go.
+    const gone = [keys.lastMove, ...[ONE, TWO, THREE].map(keys.lastMoveBy), ...lost];
+    await settle(store, [], [...kept, ...gone.map((key) => ({ key }))]);
+    if (afterwards.length > 0) await settle(store, [], afterwards);
     // Commands and registrations write this key before any node has looked.
     await put(store, keys.unusual);
     await nodes[1]!.start();
@@ -66,6 +72,14 @@ test("the address does not arrive a second time", async () => {
   await expect(requireChecked(world, ADDRESS)).resolves.toBeUndefined();
 });
 
+test("a new move by a node that saw none of the lost ones does not hide the loss", async () => {
+  await using world = await begin();
+  const restore = await acceptedThenMovedOn(world);
+  await restore([], lastStep(world, "unaware", "unaware"));
+  expect(world.holders(ADDRESS)).toEqual(at(THREE));
+  await expect(requireChecked(world, ADDRESS)).rejects.toThrow(`may serve ${ADDRESS}`);
+});
+
 test("a node that the backup lacks is awaited too, until the operator excuses it", async () => {
   await using world = await begin();
   const restore = await acceptedThenMovedOn(world);
@@ -92,4 +106,16 @@ test("the cloud does not take the address from a node that has not checked the s
   await restore();
   await expect(world.move(ADDRESS, TWO)).rejects.toThrow(`${ONE} may serve ${ADDRESS}`);
   expectGuestOn(world, ONE);
+});
+
+test("a damaged file of seen moves is reported, and the check goes on", async () => {
+  await using world = await begin();
+  await using folder = await temporaryFolder();
+  const path = `${folder.path}/seen-moves.json`;
+  await writeFile(path, '{"cluster":');
+  const troubles: string[] = [];
+  const trouble = (thrown: unknown) => void troubles.push(String(thrown));
+  const watch = watchRollback({ node: ONE, path, noticed: () => undefined, trouble });
+  expect(await watch.check({ central: world, member: world.nodes[0]!.joined })).toBeUndefined();
+  expect(troubles).toEqual([`Error: ${path} is damaged`]);
 });
