@@ -1,6 +1,7 @@
 // One table of nftables, through the nft program: listed, replaced, taken away.
 
 import { BrokerError, hasCode } from "#core/errors.ts";
+import { TARGET } from "#broker/node/ipv6-rules.ts";
 import type { NodeTables } from "#broker/node/machine.ts";
 import { runCommand } from "./command.ts";
 import { unlessNoNftables } from "./firewall.ts";
@@ -19,7 +20,7 @@ export function openTables(): NodeTables {
     },
     async write(text) {
       try {
-        await runCommand("nft", ["-f", "-"], text);
+        await runCommand("nft", ["-f", "-"], await forInstalledNft(text));
       } catch (thrown) {
         if (!(thrown instanceof BrokerError) || !isMissing(thrown)) throw thrown;
         throw new BrokerError("system-failure", "nft is not installed", {
@@ -32,6 +33,15 @@ export function openTables(): NodeTables {
       await runCommand("nft", ["delete", "table", family, table]);
     },
   };
+}
+
+/** Asks before each write, because a package upgrade can replace nft while the broker runs. */
+async function forInstalledNft(text: string): Promise<string> {
+  if (!text.includes(TARGET.name)) return text;
+  return runCommand("nft", ["describe", TARGET.name]).then(
+    () => text,
+    () => text.replaceAll(TARGET.name, TARGET.offset),
+  );
 }
 
 /** nft's word for a table that does not exist. */

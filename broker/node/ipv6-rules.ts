@@ -17,6 +17,9 @@ const SOLICITATIONS = [
 ];
 const NEIGHBOUR_RATE = "50/second burst 100 packets";
 
+/** The target of a neighbour advertisement. An older nft lacks the name, and a newer one refuses the offset as an address. */
+export const TARGET = { name: "icmpv6 taddr", offset: "@th,64,128" } as const;
+
 /** For the base chain of the request table. */
 export const IPV6_ENTRY = "meta protocol != ip goto ipv6";
 
@@ -82,7 +85,7 @@ export const LINK_LOCAL: readonly string[] = [
 export const discoveryChains = (isLogged: boolean): readonly string[] => [
   // nft 1.0.2 cannot look up the claims of these messages. They are copied over the sources, which the check then judges.
   chain("discovery", [
-    `${IPV6} icmpv6 type nd-neighbor-advert ip6 saddr set @th,64,128`,
+    `${IPV6} icmpv6 type nd-neighbor-advert ip6 saddr set ${TARGET.name}`,
     "iifname != @guarded return",
     // Room for one option, so that no second one names another MAC.
     "ip6 length > 32 counter drop",
