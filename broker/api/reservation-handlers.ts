@@ -10,8 +10,8 @@ import {
 import { type Ip, ipv4ToUint } from "#core/address/address.ts";
 import { siteOfPool, spareAddressFault, staticHostFault } from "#core/address/node-site.ts";
 import type { Pool } from "#core/address/range.ts";
+import { decideFloatVms } from "#core/decide/float-vms.ts";
 import { decideReserve, decideUnreserve, describeUser, leasesOf } from "#core/decide/reserve.ts";
-import { decideFloat } from "#core/decide/static-address.ts";
 import { decideReserveNamed, findVm, macsOfVm } from "#core/decide/vm-record.ts";
 import { BrokerError, hasCode } from "#core/errors.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
@@ -41,16 +41,15 @@ export function createReservationHandlers(options: ReservationOptions): Reservat
   const { ledger } = leasing;
 
   async function floating(request: ReservationRequest): Promise<Reserve> {
-    const members = readList(
-      request.floating ?? [],
-      "VMs",
-      (text) => findVm(ledger, readName(text)).name,
-    );
+    const members = readList(request.floating ?? [], "VMs", (text) => {
+      const { name, mac } = findVm(ledger, readName(text));
+      return mac === undefined ? name : readMac(mac);
+    });
     const ip = request.ip === undefined ? undefined : readIp(request.ip);
     const known = await site();
     return () =>
       leasing.submit("REQUEST", (state, moment) =>
-        decideFloat(
+        decideFloatVms(
           state,
           pool,
           { ip, members, outsidePool: (one) => spareAddressFault(known, one) },

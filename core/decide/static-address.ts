@@ -83,6 +83,8 @@ export function supersede(draft: Draft, { ip, pool, routed, mac }: GuestLease, n
 export interface FloatingRequest {
   /** Names of the VMs that share the address. */
   readonly members: readonly string[];
+  /** MACs of members that have no record yet. */
+  readonly unnamed?: readonly Mac[];
   /** Default: the address that these VMs already share, else the next free one. */
   readonly ip?: Ip | undefined;
   /** Why an address outside the pool is not this node's to use. Undefined if it is. */
@@ -152,7 +154,7 @@ function obstacleToFloating(
   ledger: Ledger,
   pool: Pool,
   ip: Ip,
-  { members, outsidePool }: FloatingRequest,
+  { members, unnamed = [], outsidePool }: FloatingRequest,
 ): string | undefined {
   if (ipFamily(ip) !== 4) return "not an IPv4 address";
   const lease = ledger.lease(ip);
@@ -161,7 +163,7 @@ function obstacleToFloating(
   const wasFound = lease?.state === "leased" && lease.owner.kind === "found";
   if (wasFound && lease.owner.kind === "found" && lease.owner.evidence === WAS_FLOATING)
     return undefined;
-  const macs = members.flatMap((name) => macsOfVm(ledger, name));
+  const macs = [...unnamed, ...members.flatMap((name) => macsOfVm(ledger, name))];
   if (wasFound && macs.some((mac) => mac === lease.mac)) return undefined;
   if (ledger.isWithheld(ip)) return "possibly another node's";
   return (isOfPool(pool, ip) ? undefined : outsidePool(ip)) ?? occupantOf(ledger, ip, macs);

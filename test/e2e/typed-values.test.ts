@@ -75,6 +75,24 @@ test("--vm takes commas for a floating address, except in a known name", async (
   });
 });
 
+test("VMs without a name share a floating address by their MACs", async () => {
+  const [running, later] = [client(6), client(7)];
+  await node.vms.boot(running);
+  const line = `--floating --vm ${running},${short(later)}`;
+  const taken = await node.vms.boot(client(8));
+  const before = await json("vm list");
+  expect((await attempt(`reserve ${taken} ${line}`)).code).not.toBe(0);
+  expect((await attempt(`reserve ${line},ff:ff:ff:ff:ff:ff`)).code).toBe(2);
+  expect(await json("vm list")).toEqual(before);
+
+  const { ip, state } = await json(`reserve ${line}`);
+  expect(state).toBe("leased");
+  const members = (await json("vm list")).filter(({ floating }) => floating.includes(ip));
+  expect(members.map(({ macs }) => macs)).toEqual([[running], [later]]);
+  expect(await json(`reserve --floating --vm ${short(running)},${later}`)).toMatchObject({ ip });
+  expect(await run(`reserve --remove ${line}`)).toContain(ip);
+});
+
 test("no route gives a VM more than 32 MACs", async () => {
   const macs = Array.from({ length: 33 }, (_, index) => client(100 + index));
   const [extra = "", ...allowed] = macs;

@@ -159,6 +159,19 @@ test.each(ISOLATIONS)(
   },
 );
 
+test("a VM without a name may keep an address that it uses, as a floating one", async () => {
+  await using node = await startNode();
+  await node.vms.boot(mac(1));
+  const guest = await boot(node, 2);
+  await run(guest, `ip address add ${VIP}/32 dev eth0`);
+  const send = () =>
+    guest.namespace.attempt(`busybox ping -c1 -W1 -I ${VIP} ${GATEWAY}`.split(" "));
+  await guest.namespace.attempt(`busybox arping -U -c1 -I eth0 -s ${VIP} ${VIP}`.split(" "));
+  expect((await send()).code).not.toBe(0);
+  await cli(node, `reserve ${VIP} --floating --vm ${mac(1)},${mac(2)}`);
+  await waitFor(async () => (await send()).code === 0, { what: "the VM's traffic" });
+});
+
 test("a VM needs no address beside a floating one, and no running VM can borrow its MAC", async () => {
   await using node = await startNode();
   await cli(node, `vm set f --mac ${mac(1)}`);
