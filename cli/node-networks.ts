@@ -85,8 +85,10 @@ export async function writeGuestNetwork(config: Config, root = "/"): Promise<str
     const threatened = await threatenedDefault(folder, root);
     if (threatened !== undefined)
       return `${path} is not written yet: it would become the container runtime's default network, instead of ${threatened.network}. The broker writes it once another file sorts before it.\n`;
-    if (displaces || (isFirst && (await isRead())))
+    if (displaces)
       return `${path} is not written yet: it would become the container runtime's default network, and it gives containers no address. The broker writes it when it starts.\n`;
+    // The plan has named the files that the broker writes.
+    if (isFirst && (await isRead())) return "";
     const guests = { ...config, ...(await chooseGuestChecks(config)) };
     await writeConflist(folder, await planGuestNetwork(guests, await uplinkMtu(config.poolFile)));
     return `wrote ${path}\n`;

@@ -114,9 +114,9 @@ test.each([
       flags: { cniConfDir: at.conf, stateDir: at.root },
       environment: {},
     });
-    expect(await writeGuestNetwork(config, at.root)).toContain(
-      written ? "wrote" : "default network",
-    );
+    // A healthy first node gets no advice.
+    const unwritten = other ? /default network/ : /^$/;
+    expect(await writeGuestNetwork(config, at.root)).toMatch(written ? /wrote/ : unwritten);
     expect((await readdir(at.conf)).includes("30-cocoon-dhcp.conflist")).toBe(written);
   },
 );
