@@ -47,7 +47,7 @@ export function checkOtherFirewalls({ firewallDrops: drops }: MachineFacts): rea
 
 export function checkOtherServers({ rogueServers }: MachineFacts): Finding {
   const check = "other dhcp servers";
-  if (rogueServers === undefined) return skipped(check, "the broker is down");
+  if (rogueServers === undefined) return skipped(check, "the broker does not answer");
   if (rogueServers.length === 0) return ok(check, "none answers on the bridge");
   const told = rogueServers.map(({ server, mac, port }) => `${server} (${mac}, port ${port})`);
   return findingOf(check, { servers: told });
@@ -74,7 +74,7 @@ export function checkDhcpPort(
   const own = runs ? undefined : others.find(({ isBroker }) => isBroker === true);
   if (own?.process !== undefined)
     return brokerState === "stale"
-      ? skipped(check, "the broker hangs")
+      ? skipped(check, "the broker does not answer")
       : findingOf("dhcp port/own", { process: own.process });
   const programs = others.map(listenerInWords);
   const taken = findingOf("dhcp port/taken", { programs, where: runs ? " of the bridge too" : "" });

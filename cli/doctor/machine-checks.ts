@@ -55,7 +55,7 @@ export function checkGoLeftovers({ goLeftovers: commands }: MachineFacts): Findi
 /** What the broker tries to put right and cannot: rules, settings, links. */
 export function checkSetup({ failedSetup }: MachineFacts): Finding {
   const check = "node set-up";
-  if (failedSetup === undefined) return skipped(check, "the broker is down");
+  if (failedSetup === undefined) return skipped(check, "the broker does not answer");
   if (failedSetup.length === 0) return ok(check, "complete");
   const why = failedSetup.map(({ item, detail }) => `${item}: ${detail ?? "failed"}`).join("; ");
   return findingOf(check, { why });
