@@ -201,11 +201,12 @@ function checkValue(setting: Setting, given: Given): unknown {
   const parsed = z.safeParse(setting.schema, read);
   if (parsed.success) return parsed.data;
   const issue = parsed.error.issues[0];
-  const item: unknown =
-    typeof issue?.path[0] === "number" && Array.isArray(read) ? read[issue.path[0]] : given.value;
+  const [index] = issue?.path ?? [];
+  const isItem = typeof index === "number" && Array.isArray(read);
+  const item: unknown = isItem ? read[index] : given.value;
   const wrong =
     issue === undefined || issue.message === "Invalid input"
-      ? `is not a ${setting.kind}`
+      ? `is not a ${isItem ? "valid item" : setting.kind}`
       : issue.message;
   const value = setting.isUntold === true ? "its value" : JSON.stringify(item);
   throw new BrokerError("invalid-config", `${given.place}: ${value} ${wrong}`, {

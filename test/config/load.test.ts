@@ -195,6 +195,7 @@ describe("errors name their source", () => {
       { environment: { COCOON_NET_STATE_DIR: "state" } },
       'variable COCOON_NET_STATE_DIR: "state" is not an absolute path',
     ],
+    ["empty list item", { file: "dns: [~]" }, "null is not a valid item"],
     ["unknown key", { file: "brigde: cni0" }, "unknown key brigde"],
     ["not a map", { file: "- bridge" }, "holds a list"],
     ["not YAML", { file: "a: [" }, "is not YAML"],
