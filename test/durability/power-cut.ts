@@ -17,6 +17,7 @@ const MEMORY_MIB = 512;
 const SHORTEST_MS = 300;
 const LONGEST_MS = 5_000;
 
+const FIRST_GUESTS = 2;
 const rows = z.array(z.object({ owner: z.string(), ip: z.string() }));
 const orphaned = z.object({
   event: z.literal("lease.orphaned"),
@@ -141,11 +142,14 @@ async function answerUntilCut(
   });
   const delay = SHORTEST_MS + Math.random() * (LONGEST_MS - SHORTEST_MS);
   const cut = new AbortController();
+  // A slow machine might answer no guest before the cut, and so prove nothing.
+  for (let number = 1; number <= FIRST_GUESTS; number += 1)
+    await leaseOutside(wire, round, number, heard, cut.signal);
   const timer = setTimeout(() => {
     cut.abort();
     void machine.kill();
   }, delay);
-  for (let number = 1; !cut.signal.aborted; number += 1)
+  for (let number = FIRST_GUESTS + 1; !cut.signal.aborted; number += 1)
     await leaseOutside(wire, round, number, heard, cut.signal);
   clearTimeout(timer);
   await machine.kill();

@@ -15,7 +15,7 @@ if [ "${1:-}" = --job ]; then
   set -- test/setup/own-network.sh vitest run --no-cache --fsModuleCachePath "node_modules/.vitest-cache/$name" "$@"
   case $name in unit*) ;; *) set -- test/setup/lane.sh "$@" ;; esac
   # An emulated machine and a kubelet have deadlines of their own, which a starved process misses.
-  case $name in long-systemd | kubernetes) set -- nice -n -10 "$@" ;; esac
+  case $name in long-emulated | kubernetes) set -- nice -n -10 "$@" ;; esac
   began=$(date +%s)
   echo "started: $name"
   "$@" >"$results/$name.log" 2>&1 || touch "$results/failed"
@@ -33,10 +33,10 @@ workers=$(($(nproc) * 3))
 workers=${TEST_JOBS:-$workers}
 
 # These start first and in this order, so that no slow job runs alone at the end.
-SLOW='long-systemd long-traffic long-bench long-cloud-kill long-install-page long-upgrade long-newer-etcd long-power-cut
+SLOW='long-emulated long-traffic long-bench long-cloud-kill long-install-page long-upgrade long-newer-etcd
   long-fuzz long-torture long-takeover long-mass-death long-hundred-nodes kubernetes
   e2e-1 e2e-2 e2e-3 e2e-4 e2e-5 unit cloud-e2e-1 stores-1 packaging cloud-e2e-2 torture stores-2 system unit-isolated crash faults upgrade traffic
-  conformance fuzz long-reproducible long-arm64 long-lost-del web containerd bench go-version'
+  conformance fuzz long-reproducible long-lost-del web containerd bench go-version'
 
 list_files() {
   NO_COLOR=1 vitest list --filesOnly --project "$1" >"$results/files"
@@ -56,7 +56,8 @@ system_jobs() {
   done
 }
 
-# A job for each file. Files that build the same things in .setup, or that each start a Kubernetes cluster, share a job.
+# A job for each file. Files that build the same things in .setup, that each start a Kubernetes cluster, or that each need a
+# processor for an emulated machine, share a job.
 long_jobs() {
   list_files long
   while read -r file; do
@@ -66,6 +67,9 @@ long_jobs() {
     */upgrade* | *-go-back.* | */mixed-moves.*) name=long-upgrade ;;
     */bare-root.*) name=long-install-page ;;
     */kubernetes-* | */cert-manager.*) name=kubernetes ;;
+    */arm64.* | */evacuation.* | */from-libvirt.* | */hypervisors.* | */ipv6-guest.* | */network-boot.* | */power-cut.* | */systemd.*)
+      name=long-emulated
+      ;;
     *) name=long-$name ;;
     esac
     echo "$name $root/$file"
@@ -94,7 +98,7 @@ kinds() {
       alone="$alone alone"
       ;;
     kubernetes) echo "kubernetes $root/test/kubernetes/" ;;
-    systemd) echo "long-systemd $root/test/long/systemd.test.ts" ;;
+    systemd) echo "long-emulated $root/test/long/systemd.test.ts" ;;
     long)
       long_jobs
       alone="$alone long-alone"
