@@ -58,7 +58,11 @@ export const BRIDGE_PROBLEMS = {
     what: "VM names cannot be read from {socket}",
     advice: "restart cocoon daemon",
   },
-  conflist: { what: "The CNI configuration cannot be written", run: "cocoon-net conflist --write" },
+  conflist: {
+    what: "The CNI configuration cannot be written",
+    advice: "fix the cause, then run",
+    run: "cocoon-net conflist --write",
+  },
   "default network": { what: "Pods use another network by default", run: MAKE_DEFAULT },
   "default network/vms-only": {
     what: "The setting vms-only has no effect",

@@ -1,6 +1,6 @@
 // The remedies of the broker's own problems: its process, settings, files and pool.
 
-import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "vitest";
 import { COCOON_NET } from "#test/kit/broker-process.ts";
@@ -200,7 +200,8 @@ scenarios({
     await followRemedy(node, "default network/no-broker", { from: DOCTOR });
     await rm(join(plugins, "bridge"));
     await node.restart(() => rm(join(conflists, CONTAINER_CONFLIST)));
-    await followRemedy(node, "conflist", { shows: "bridge" });
+    const first = () => symlink("/usr/lib/cni/bridge", join(plugins, "bridge"));
+    await followRemedy(node, "conflist", { first });
     await node.expectUndisturbed();
   },
 });
