@@ -42,12 +42,22 @@ test("headers and checksums hold for any payload and address", () => {
         expect(folded(target.subarray(0, 20))).toBe(0xffff);
         const pseudo = Uint8Array.of(...target.subarray(12, 20), 0, 17, ...target.subarray(24, 26));
         expect(folded(Uint8Array.of(...pseudo, ...target.subarray(20, length)))).toBe(0xffff);
-        expect(view.getUint16(26)).not.toBe(0);
+        expect(view.getUint16(26)).not.toBe(0xffff);
         expect(target.subarray(HEADERS_SIZE, length)).toEqual(payload);
         expect(target[length]).toBe(0xee);
       },
     ),
   );
+});
+
+test("no transaction ID gives the checksum 0xffff, which udhcpc refuses, and only one gives none", () => {
+  const flow = { source: 0x0a580001, destination: 0x0a58000e, sourcePort: 67, destinationPort: 68 };
+  const target = Buffer.alloc(64);
+  const checksums = Array.from({ length: 0xffff }, (_, id) => {
+    writeDatagram(target, flow, Uint8Array.of(2, 1, 6, 0, 0, 0, id >>> 8, id));
+    return target.readUInt16BE(26);
+  });
+  expect(checksums.filter((one) => one === 0 || one === 0xffff)).toEqual([0]);
 });
 
 test("every jump of the filter ends inside it", () => {

@@ -29,8 +29,8 @@ export function writeDatagram(target: Uint8Array, flow: Flow, payload: Uint8Arra
   target.set(payload, HEADERS_SIZE);
   // The pseudo header is both addresses, the protocol and the length; they stand right before the UDP header.
   const checksum = complement(sum(target, 12, length, UDP + udpLength));
-  // Zero would say that there is none.
-  write16(target, 26, checksum === 0 ? 0xffff : checksum);
+  // Zero stays zero, which means no checksum. RFC 768 has 0xffff for it, but BusyBox's udhcpc refuses that in every retry.
+  write16(target, 26, checksum);
   return length;
 }
 
