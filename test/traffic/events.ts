@@ -39,9 +39,10 @@ async function save(lab: Lab): Promise<void> {
   if (isLegacy(lab))
     return void (await lab.runForFamilies('iptables-save >"$FOLDER/saved-iptables"'));
   await lab.run('{ echo flush ruleset; nft list ruleset; } >"$FOLDER/saved"');
-  // Beside IPv4 NAT rules, nft 1.0.6 lists those of ip6tables without their targets.
-  if (lab.situation.ipv6)
-    await lab.run('ip6tables-save -t nat | grep -v COCOON-NET >"$FOLDER/saved-nat"');
+  if (!lab.situation.ipv6) return;
+  // Beside IPv4 NAT rules, nft cannot translate those of ip6tables. 1.0.6 omits their targets, and 1.1.3 cannot load them.
+  await lab.run(`sed -i '/^table ip6 nat /,/^}/s/ xt target .*//' "$FOLDER/saved"`);
+  await lab.run('ip6tables-save -t nat | grep -v COCOON-NET >"$FOLDER/saved-nat"');
 }
 
 async function load(lab: Lab): Promise<void> {
