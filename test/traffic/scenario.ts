@@ -105,7 +105,8 @@ export async function runScenario({ host, settings, event, late, ipv6 }: Scenari
       if (host.lacks !== "nftables") expect(inIpv6, `ICMPv6 redirects at the ${end.name}`).toBe(0);
     }
   } catch (error) {
-    if (process.env["TRAFFIC_DEBUG"]) console.log(await lab.describe());
+    // Some failures are too rare to be repeated.
+    console.log(await lab.describe());
     throw error;
   }
 }
