@@ -87,7 +87,8 @@ test("VMs without a name share a floating address by their MACs", async () => {
 
   const { ip, state } = await json(`reserve ${line}`);
   expect(state).toBe("leased");
-  const members = (await json("vm list")).filter(({ floating }) => floating.includes(ip));
+  const records: { floating: string[]; macs: string[] }[] = await json("vm list");
+  const members = records.filter(({ floating }) => floating.includes(ip));
   expect(members.map(({ macs }) => macs)).toEqual([[running], [later]]);
   expect(await json(`reserve --floating --vm ${short(running)},${later}`)).toMatchObject({ ip });
   expect(await run(`reserve --remove ${line}`)).toContain(ip);
