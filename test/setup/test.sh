@@ -14,8 +14,9 @@ if [ "${1:-}" = --job ]; then
   # Jobs that run together need separate caches.
   set -- test/setup/own-network.sh vitest run --no-cache --fsModuleCachePath "node_modules/.vitest-cache/$name" "$@"
   case $name in unit*) ;; *) set -- test/setup/lane.sh "$@" ;; esac
-  # An emulated machine and a kubelet have deadlines of their own, which a starved process misses.
-  case $name in long-emulated | kubernetes) set -- nice -n -10 "$@" ;; esac
+  # An emulated machine and a kubelet have deadlines of their own, which a starved process misses. A starved broker becomes
+  # idle late.
+  case $name in long-emulated | kubernetes | long-idle-broker) set -- nice -n -10 "$@" ;; esac
   began=$(date +%s)
   echo "started: $name"
   "$@" >"$results/$name.log" 2>&1 || touch "$results/failed"
