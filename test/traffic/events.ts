@@ -41,7 +41,8 @@ async function save(lab: Lab): Promise<void> {
   await lab.run('{ echo flush ruleset; nft list ruleset; } >"$FOLDER/saved"');
   if (!lab.situation.ipv6) return;
   // Beside IPv4 NAT rules, nft cannot translate those of ip6tables. 1.0.6 omits their targets, and 1.1.3 cannot load them.
-  await lab.run(`sed -i '/^table ip6 nat /,/^}/s/ xt target .*//' "$FOLDER/saved"`);
+  // So this table is saved as the manual advises.
+  await lab.run(`sed -i '/^table ip6 nat /,/^}/d' "$FOLDER/saved"`);
   await lab.run('ip6tables-save -t nat | grep -v COCOON-NET >"$FOLDER/saved-nat"');
 }
 
@@ -49,8 +50,7 @@ async function load(lab: Lab): Promise<void> {
   if (isLegacy(lab))
     return void (await lab.runForFamilies('iptables-restore -w <"$FOLDER/saved-iptables"'));
   await lab.run('nft -f "$FOLDER/saved"');
-  if (lab.situation.ipv6)
-    await lab.run('nft delete table ip6 nat; ip6tables-restore -w <"$FOLDER/saved-nat"');
+  if (lab.situation.ipv6) await lab.run('ip6tables-restore -w <"$FOLDER/saved-nat"');
 }
 
 async function reboot(lab: Lab, addRules: () => Promise<unknown>, hostPorts = true): Promise<void> {
