@@ -10,16 +10,14 @@ import {
   parseOption,
   parseRoute,
 } from "#core/dhcp-values.ts";
-import { listOf } from "./value-kinds.ts";
+import { addressText, listOf } from "./value-kinds.ts";
 
-export const dnsServer = z
-  .string()
-  .check(
-    z.refine(
-      (text) => text === HOST_RESOLVERS || parseIp(text) !== undefined,
-      `is not an IP address or the word ${HOST_RESOLVERS}`,
-    ),
-  );
+export const dnsServer = addressText.check(
+  z.refine(
+    (text) => text === HOST_RESOLVERS || parseIp(text) !== undefined,
+    `is not an IP address or the word ${HOST_RESOLVERS}`,
+  ),
+);
 
 /** `parse` returns a string that says what is wrong. */
 const parsedBy = (parse: (text: string) => object | string) =>
@@ -80,7 +78,9 @@ export const dhcpSettings = {
     key: "dhcp.bootServer",
     kind: "text",
     schema: z.optional(
-      z.string().check(z.refine((text) => parseIpv4(text) !== undefined, "is not an IPv4 address")),
+      addressText.check(
+        z.refine((text) => parseIpv4(text) !== undefined, "is not an IPv4 address"),
+      ),
     ),
     meaning: "TFTP server for network boot (next server, option 66).",
     fallback: "the gateway",

@@ -1,8 +1,7 @@
 // The settings that guard VM ports.
 
 import * as z from "zod/mini";
-import { parseIp } from "#core/address/address.ts";
-import { listOf, offByDefault, setting } from "./value-kinds.ts";
+import { ipAddress, listOf, offByDefault, setting } from "./value-kinds.ts";
 
 function isPortRange(text: string): boolean {
   const [, first, last] =
@@ -22,9 +21,6 @@ const nodePort = z.coerce
     ),
   )
   .check(z.refine(isPortRange, "is not a port such as 22, udp/53 or tcp/8000-8100"));
-const address = z
-  .string()
-  .check(z.refine((text) => parseIp(text) !== undefined, "is not an IP address"));
 const isolation = z.union([z.boolean(), z.literal("strict")], "is not one of true, false, strict");
 
 export const guardSettings = {
@@ -45,7 +41,7 @@ export const guardSettings = {
       "VMs may reach the cloud's metadata server, which hands out the node's credentials. Pods, DNS and NTP always reach it. Needs nft.",
     usedBy: ["daemon"],
   }),
-  metadataAddress: setting("list", "metadata-address", z.optional(listOf(address)), {
+  metadataAddress: setting("list", "metadata-address", z.optional(listOf(ipAddress)), {
     placeholder: "address",
     fallback: "as at the last start; at first the platform's metadata server, and none on local",
     meaning: "An address that --allow-metadata=false blocks. May be repeated.",

@@ -5,7 +5,6 @@ import { delimiter, join, resolve } from "node:path";
 import { env, pid } from "node:process";
 import { parseEnv } from "node:util";
 import * as z from "zod/mini";
-import { withoutLength } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
 import { parseSeconds, parseSwitch } from "#core/written-values.ts";
 import { readConfigFile, readSmallFile } from "./file.ts";
@@ -227,7 +226,6 @@ export function defaultInWords(setting: Setting): string {
 function valueFromText(setting: Setting, { value: written, source }: Given): unknown {
   // Kubernetes Secrets, YAML block scalars and CRLF environment files leave a line end after the value.
   const value = typeof written === "string" ? written.trim() : written;
-  if (setting === settings.gateway && typeof value === "string") return withoutLength(value);
   switch (setting.kind) {
     case "switch":
       return typeof value === "string" || typeof value === "number"

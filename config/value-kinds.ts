@@ -1,8 +1,8 @@
 // What a setting is, and the kinds of value that settings have.
 
 import * as z from "zod/mini";
-import { parseIp } from "#core/address/address.ts";
-import { hasHostBits, parsePrefix } from "#core/address/prefix.ts";
+import { parseIp, withoutLength } from "#core/address/address.ts";
+import { hasHostBits, isSingle, parsePrefix } from "#core/address/prefix.ts";
 
 /** Commands about this node. */
 export const nodeCommands = [
@@ -103,9 +103,17 @@ export const cidr = z.string().check(
   z.refine((text) => parsePrefix(text) !== undefined, "is not a CIDR such as 10.77.100.0/24"),
   z.refine((text) => parsePrefix(text) === undefined || !hasHostBits(text), "has host bits set"),
 );
-export const ipAddress = z
-  .string()
-  .check(z.refine((text) => parseIp(text) !== undefined, "is not an IP address"));
+/** `10.0.0.2/24` and `10.0.0.2/32` become `10.0.0.2`. `10.0.0.0/24` names a range, and stays as it is. */
+export const addressText = z.string().check(
+  z.overwrite((text) => {
+    const prefix = parsePrefix(text);
+    const isAddress = prefix !== undefined && (isSingle(prefix) || hasHostBits(text));
+    return isAddress ? withoutLength(text) : text;
+  }),
+);
+export const ipAddress = addressText.check(
+  z.refine((text) => parseIp(text) !== undefined, "is not an IP address"),
+);
 export const path = z
   .string()
   .check(
