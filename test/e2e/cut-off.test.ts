@@ -35,3 +35,20 @@ test.each(everyNth(9, MEANS))("$name", async (means) => {
     }
   }
 });
+
+test("an uplink that answers no ARP request gets no reply from its router", async () => {
+  await expect.poll(() => lab.reaches(lab.vm)).toBe(true);
+  // An ARP request of the node would give the router the node's MAC.
+  await lab.sh(`mac=$(ip neighbour show $ROUTER dev eth0 | cut -d' ' -f3)
+    ip neighbour replace $ROUTER dev eth0 lladdr $mac nud permanent
+    sysctl -qw net/ipv4/conf/eth0/arp_ignore=8`);
+  try {
+    await lab.node.uplink.exec(["ip", "neighbour", "flush", "all"]);
+    expect(await lab.reaches(lab.vm)).toBe(false);
+    const { faults } = await lab.trace(lab.vm.name, "--to", TARGET);
+    expect(faults).not.toEqual([]);
+    for (const { detail } of faults) expect(detail).toContain("eth0/arp_ignore is 8");
+  } finally {
+    await lab.sh("sysctl -qw net/ipv4/conf/eth0/arp_ignore=0; ip neighbour del $ROUTER dev eth0");
+  }
+});

@@ -218,7 +218,10 @@ async function silence(
     ];
   }
   const isTranslated = source !== flow.from.ip;
+  const uplink = links.find(({ ifname, flags }) => ifname === exit && !flags.includes("NOARP"));
   return [
+    // The router needs the node's MAC for the reply.
+    () => uplink && arpOff(uplink),
     () => (isTranslated ? undefined : untracked([filterPath(request, route)])),
     () => (route.text.includes(" table ") ? routeFault(route) : undefined),
     () =>
