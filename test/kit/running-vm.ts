@@ -47,7 +47,13 @@ export async function runVm(node: BridgeLocation, mac: Mac, fixed?: string): Pro
   const vms = openVms(node);
   const ip = fixed ?? (await vms.boot(mac));
   let tap: Tap = vms.plug(mac);
-  let port: Disposable = { [Symbol.dispose]: () => void vms[Symbol.asyncDispose]() };
+  let port: Disposable = {
+    [Symbol.dispose]() {
+      // The tap must be gone before the test's next step, such as a stop of the broker.
+      vms.unplug(mac);
+      void vms[Symbol.asyncDispose]();
+    },
+  };
   const [own, address] = [Buffer.from(macToBytes(mac)), bytesOf(ip)];
   const gateway = bytesOf(ip.replace(/\d+$/, "1"));
   let gatewayMac: Buffer | undefined;

@@ -29,7 +29,8 @@ test("382ccd24 follows from a host that stops, and leaves its VMs when it dies",
   await expect.poll(() => current.cocoonNet("nodes")).not.toContain("Suspect");
   vm.resumeOn(earlier)[Symbol.dispose]();
   await current.broker.stop();
-  expect(await vm.reaches(ROUTER)).toBe(true);
+  const isReached = await vm.reaches(ROUTER);
+  expect(isReached, `${vm.describe()}\n${current.broker.logs()}\n${old.logs()}`).toBe(true);
 
   // An old disk asks for the address, and the earlier release keeps it.
   await rm(current.paths.state, { recursive: true });
