@@ -67,7 +67,8 @@ export function createReservationHandlers(options: ReservationOptions): Reservat
     const ip = request.ip === undefined ? undefined : readIp(request.ip);
     const found = vm === undefined ? undefined : findVm(ledger, readName(vm));
     // `vm` may hold the MAC of a VM without a name.
-    const unnamed = text === undefined && cluster !== true ? found?.mac : undefined;
+    const unnamed = text === undefined ? found?.mac : undefined;
+    if (unnamed !== undefined && cluster === true) throw needsName(unnamed);
     const name = unnamed === undefined ? found?.name : undefined;
     const given = text ?? unnamed;
     const mac = given === undefined ? undefined : readMac(given);
@@ -180,6 +181,15 @@ function stateOf(
     ? ["waiting"]
     : ["waiting", "VM names are unknown: start cocoon daemon, or use cocoon-net leases --label"];
 }
+
+const needsName = (mac: string): BrokerError =>
+  new BrokerError(
+    "invalid-request",
+    `a cluster reservation needs the VM's name, and this node has no name for ${mac}`,
+    {
+      hint: `give the name with --vm; to name the VM, run cocoon-net vm set NAME --mac ${mac} on its node`,
+    },
+  );
 
 function readRequest(body: unknown): ReservationRequest {
   const { data, error } = z.safeParse(reservationRequest, body);

@@ -21,10 +21,11 @@ export interface ClusterReservations {
   readonly joined: () => Joined | undefined;
 }
 
-/** Without `cluster`, the node has no store. */
+/** Without `cluster`, the node has no store. `nameOf` gives the VM's name for a name or a MAC. */
 export function withClusterNames(
   local: ReservationHandlers,
   cluster: ClusterReservations | undefined,
+  nameOf: (text: string) => string,
 ): ReservationHandlers {
   return {
     ...local,
@@ -34,7 +35,9 @@ export function withClusterNames(
       ...orphanedReservations(cluster),
     ],
     async add(body, send) {
-      const { vm, mac, ip, cluster: isAsked } = z.safeParse(reservationRequest, body).data ?? {};
+      const request = z.safeParse(reservationRequest, body).data ?? {};
+      const { mac, ip, cluster: isAsked } = request;
+      const vm = request.vm === undefined ? undefined : nameOf(request.vm);
       if (vm === undefined || (isAsked !== true && cluster?.names.addressOf(vm) === undefined))
         return local.add(body, send);
       if (cluster === undefined) throw refusal("this node has no central store");

@@ -2,6 +2,7 @@
 
 import { dirname, join } from "node:path";
 import { decideReleaseMac } from "#core/decide/vm-leases.ts";
+import { findVm } from "#core/decide/vm-record.ts";
 import { type BrokerError, toBrokerError } from "#core/errors.ts";
 import { problemOf } from "#core/problems/table.ts";
 import { twinsOf } from "#state/pool-ipv6.ts";
@@ -101,6 +102,7 @@ function handlersOf(host: Host, node: ReadyNode): Parameters<typeof startApiServ
           hasVmNames,
         }),
         node.cluster.membership?.moving.reservations,
+        (text) => findVm(leasing.ledger, text).name,
       ),
       fsck: node.repair.fsck,
       twins: () => twinsOf(host.served.recorded),

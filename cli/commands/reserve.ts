@@ -88,6 +88,10 @@ export function reserveCommand(context: Context): Command {
       await showAnswer(context, command, added, () => `${added.ip}\n`);
       if (added.state !== "leased" && added.detail !== undefined)
         context.terminal.err(`note: ${added.detail}\n`);
+      if (added.vm?.includes(",") === true && added.mac === undefined && added.state === "waiting")
+        context.terminal.err(
+          `note: ${JSON.stringify(added.vm)} is one VM's name. For several VMs, run cocoon-net reserve --remove ${added.ip}, then repeat with --floating or once for each VM\n`,
+        );
     }
   });
 }

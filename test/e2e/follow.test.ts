@@ -118,3 +118,18 @@ test.each(oneOf(KINDS))(
     await listed(two).not.toContain("web");
   },
 );
+
+test("a cluster reservation by MAC belongs to the VM's name, and needs one", async () => {
+  await using cluster = await localCluster("redis", [[], []]);
+  const [one, two] = [cluster.nodes[0]!, cluster.nodes[1]!];
+  const byMac = ["reserve", "--vm", mac(1), "--cluster"];
+  await one.cocoonNet("vm", "set", "db", "--mac", mac(1));
+  const ip = await one.cocoonNet(...byMac);
+  expect(await two.cocoonNet("reserve", "--vm", "db", "--cluster")).toBe(ip);
+  expect(await two.tryCocoonNet(...byMac)).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining(`cocoon-net vm set NAME --mac ${mac(1)}`),
+  });
+  await two.cocoonNet("vm", "set", "db", "--mac", mac(1));
+  expect(await two.cocoonNet(...byMac)).toBe(ip);
+});

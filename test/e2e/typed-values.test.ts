@@ -43,6 +43,13 @@ test("the MAC of a VM without a name stands for that VM", async () => {
     .toBe(`released ${ip}\n`);
 });
 
+test("a list without --floating is one name, and a note says so", async () => {
+  const { stdout, stderr } = await attempt("reserve --vm db-8,db-9");
+  const undo = `reserve --remove ${stdout.trim()}`;
+  expect(await run(undo)).toContain("VM db-8,db-9");
+  expect(stderr).toContain(`"db-8,db-9" is one VM's name. For several VMs, run cocoon-net ${undo}`);
+});
+
 test.each([
   ["vm release nobody", 0, "released nothing\n", 'knows no VM "nobody"'],
   [`vm release ${client(9)}`, 0, "released nothing\n", "knows no VM"],
