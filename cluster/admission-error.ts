@@ -7,7 +7,7 @@ import { Keys } from "./keys.ts";
 
 /** What is left to a machine whose epoch is over. */
 export const SET_UP_ANEW =
-  "stop this machine's VMs and containers, then run cocoon-net teardown, and init or adopt";
+  "stop this machine's VMs, its containers and the broker, then run cocoon-net teardown, and init or adopt";
 
 export const noCluster = (keys: Keys): BrokerError =>
   new BrokerError("no-pool", `there is no cluster at ${keys.shown(keys.root)}`, {

@@ -87,7 +87,7 @@ export async function initCluster(context: Context, command: Command): Promise<v
       `note: for ${recoverySeconds(wanted.thresholds)} s, init and adopt wait so that running nodes can register their blocks first\n`,
     );
   context.terminal.err(
-    "done: the cluster is created\nnext: cocoon-net cluster import for nodes that serve already; then start each daemon with --store\n",
+    "done: the cluster is created\nnext: cocoon-net init or adopt on each new node; cocoon-net cluster import for nodes that serve already; then start each daemon with --store\n",
   );
 }
 
