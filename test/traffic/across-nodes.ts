@@ -8,9 +8,10 @@ import type { LocalNode } from "#test/kit/local-cluster.ts";
 import { type NetworkNamespace, namespaces } from "#test/kit/namespaces.ts";
 import { type Tap, openTap } from "#test/kit/tap.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
-import { UDHCPC, shell } from "./guests.ts";
+import { shell } from "./guests.ts";
 import { type Station, openStation, startProbe } from "./probes.ts";
 import { type End, PORT, PROTOCOLS } from "./table.ts";
+import { runUdhcpc } from "./udhcpc.ts";
 
 type Guest = { readonly end: End; readonly station: Station };
 
@@ -38,7 +39,7 @@ export async function startVm(undo: AsyncDisposableStack, node: LocalNode, mac: 
   const script = join(node.folder, `udhcpc-${mac}`);
   const bound = 'ip address add "$ip/$mask" dev eth0; ip route add default via "$router"';
   await writeFile(script, `#!/bin/sh -e\n[ "$1" = bound ] || exit 0\n${bound}\n`, { mode: 0o755 });
-  await shell(vm, `${UDHCPC} -i eth0 -s ${script}`);
+  await runUdhcpc(node.namespace, vm, `-i eth0 -s ${script}`);
   const [address = ""] = (await vm.addresses("eth0")).join().split("/");
   return {
     ...(await answering(undo, vm, { name: `VM ${address}`, kind: "tap", address })),

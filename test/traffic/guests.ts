@@ -26,6 +26,7 @@ import {
   rangeOf,
   unleasedOf,
 } from "./table.ts";
+import { runUdhcpc } from "./udhcpc.ts";
 
 const SECOND_MAC = "52:54:00:88:00:17";
 const TUNSETIFF = 0x400454ca;
@@ -38,9 +39,6 @@ export const realPackets = (link: string): string => `ip link set ${link} gso_ma
 
 export const shell = (namespace: NetworkNamespace, script: string): Promise<string> =>
   namespace.exec(["sh", "-ec", script]);
-
-/** Asks for 90 s. With -n, udhcpc would give up after three REQUESTs, whatever -t says. */
-export const UDHCPC = "timeout 90 udhcpc -fq -t 90 -T 1 -A 1";
 
 /** Disposing is a power cut: the broker is not told. */
 export type Guest = AsyncDisposable & {
@@ -157,11 +155,11 @@ async function configureVm(
   if (further?.kind !== "interface") return;
   // Linux answers for this address on both interfaces, and sends from it on the first.
   await plugTap(undo, node, guest, `${id}b`, end, "eth1");
+  await shell(guest, `ip link set eth1 address ${SECOND_MAC} mtu $(cat /sys/class/net/eth0/mtu)`);
+  await runUdhcpc(node.namespace, guest, `-i eth1 -r ${further.address} -s /bin/true`);
   await shell(
     guest,
-    `ip link set eth1 address ${SECOND_MAC} mtu $(cat /sys/class/net/eth0/mtu)
-    ${UDHCPC} -i eth1 -r ${further.address} -s /bin/true
-    ip address add ${further.address}/24 dev eth1
+    `ip address add ${further.address}/24 dev eth1
     sysctl -qw net.ipv4.conf.all.rp_filter=0 net.ipv4.conf.eth0.rp_filter=0 net.ipv4.conf.eth1.rp_filter=0`,
   );
 }
@@ -212,5 +210,9 @@ set -- $staticroutes
 while [ $# -gt 1 ]; do ip route replace "$1" via "$2"; shift 2; done
 `;
   await writeFile(script, text, { mode: 0o755 });
-  await shell(guest, `${UDHCPC} -i eth0 -O mtu -O staticroutes -r ${end.address} -s ${script}`);
+  await runUdhcpc(
+    node.namespace,
+    guest,
+    `-i eth0 -O mtu -O staticroutes -r ${end.address} -s ${script}`,
+  );
 }
