@@ -15,6 +15,8 @@ export type Event = {
   readonly name: string;
   /** The broker may need its next repair, so drops may fail until then. */
   readonly needsRepair?: true;
+  /** The node lacks our rules until that repair. */
+  readonly removesRules?: true;
   happen(lab: Lab): Promise<void>;
 };
 
@@ -114,6 +116,7 @@ export const EVENTS: readonly Event[] = [
   {
     name: "a flushed ruleset",
     needsRepair: true,
+    removesRules: true,
     async happen(lab) {
       // With legacy iptables the broker must also report rules that it has never read.
       if (!isLegacy(lab)) await untilRulesRead(lab);

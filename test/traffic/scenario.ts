@@ -95,21 +95,35 @@ export async function runScenario({ host, settings, event, late, ipv6 }: Scenari
   if (late) await addHost();
   try {
     await compare(lab, "At the start", late);
+    expect(redirects(lab), "redirects at the start").toEqual([]);
     await event.happen(lab);
     const results = await compare(lab, `After ${event.name}`, event.needsRepair);
     await expectCausesNamed(lab, results);
     await expectDoctorAgrees(lab, results);
-    for (const end of GUESTS) {
-      const [inIpv4, inIpv6] = redirectsAt(lab, end);
-      expect(inIpv4, `ICMP redirects at the ${end.name}`).toBe(0);
-      if (host.lacks !== "nftables") expect(inIpv6, `ICMPv6 redirects at the ${end.name}`).toBe(0);
-    }
+    // Only a rule stops IPv6 redirects, so one may pass before the broker has restored its rules. None may pass afterwards.
+    const beforeRepair = event.removesRules
+      ? redirects(lab).filter(({ family }) => family === 6)
+      : [];
+    if (beforeRepair.length > 0) await compare(lab, "After the repair");
+    expect(redirects(lab), "redirects").toEqual(beforeRepair);
   } catch (error) {
     // Some failures are too rare to be repeated.
     console.log(await lab.describe());
     throw error;
   }
 }
+
+/** The guests that have received redirects. A host without nftables cannot stop those of IPv6. */
+const redirects = (lab: Lab) =>
+  GUESTS.flatMap((end) =>
+    redirectsAt(lab, end).map((count, index) => ({
+      at: end.name,
+      family: index === 0 ? 4 : 6,
+      count,
+    })),
+  ).filter(
+    ({ family, count }) => count !== 0 && (family === 4 || lab.situation.host.lacks !== "nftables"),
+  );
 
 function redirectsAt(lab: Lab, end: End): number[] {
   using _inside = enterNamespace(lab.station(end).namespace.path);
