@@ -3,6 +3,7 @@
 import { type MachineState, nextStep } from "#core/cluster/reclaim.ts";
 import { USUAL_RULES, fencedAfter } from "#core/cluster/reclaim-rules.ts";
 import { BrokerError } from "#core/errors.ts";
+import { isCloud } from "#core/platforms.ts";
 import type { Clock } from "#core/ports.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
@@ -64,7 +65,7 @@ export async function takeAway(options: TakingAway): Promise<TakenAway> {
     const { action } = nextStep(standing, USUAL_RULES, isSuspended);
     switch (action) {
       case "look":
-        progress(`asking the cloud about ${node}`);
+        if (isCloud(estate.saga.machine["platform"])) progress(`asking the cloud about ${node}`);
         cloud = await hands.look(deadMachine(estate), signal);
         if (terms.mayRun) cloud = { ...cloud, state: "stopped" };
         break;
