@@ -6,6 +6,7 @@ import { formatPrefix } from "#core/address/prefix.ts";
 import { furtherPrefixes, hostedAddresses, isInService } from "#core/holdings/holdings.ts";
 import type { ClusterSubnetOptions } from "#broker/offline/cluster-subnet.ts";
 import type { Config } from "#config/load.ts";
+import type { MemberFile } from "#state/member-file.ts";
 import { type PoolFile, readPoolFile, writePoolFile } from "#state/pool-file.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
 import type { Context } from "./context.ts";
@@ -56,7 +57,19 @@ export async function freeInCluster(
   );
 }
 
-export const forgetting = (node: string): string => `cocoon-net node forget ${node}`;
+/** What becomes of a node's subnet after a teardown. Once the machine's epoch is over, its name may be another machine's. */
+export function subnetInCluster(
+  { subnet, nodeName }: PoolFile,
+  member: MemberFile | undefined,
+): string {
+  if (member?.over !== undefined)
+    return `${subnet} is no longer this machine's in the cluster; to join again, run init or adopt, with a new --node-name if another machine is ${nodeName} now`;
+  if (member?.ended !== undefined)
+    return `${subnet} stays assigned to this machine's ended epoch; to free it, run ${forgetting(`${nodeName}@${member.epoch}`)}`;
+  return `${subnet} stays assigned to ${nodeName} in the cluster, so that the node can be set up again; to free it, run ${forgetting(nodeName)}`;
+}
+
+const forgetting = (node: string): string => `cocoon-net node forget ${node}`;
 
 interface Wanted {
   readonly pool: PoolFile;

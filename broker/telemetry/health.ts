@@ -55,6 +55,11 @@ export class Health {
     return this.unfit ?? (isUnready ? why : undefined);
   }
 
+  /** The cluster has given this node's subnet away for good. */
+  get isReplaced(): boolean {
+    return this.#verdict().code === "replaced";
+  }
+
   /** Why nobody should be sent here yet; undefined when the start is over as well. */
   get notReady(): string | undefined {
     return this.unconfirmed ?? (this.announced ? undefined : "writing the conflist");

@@ -15,7 +15,7 @@ const LEAST_FREE_BYTES = 16 * MEBIBYTE;
 const MAX_LAG = 300;
 
 export interface ProblemSources {
-  readonly health: Pick<Health, "unfit" | "reports" | "warned">;
+  readonly health: Pick<Health, "unfit" | "isReplaced" | "reports" | "warned">;
   readonly pool: PoolStatus;
   readonly forecast: Forecast;
   /** The command that enlarges the pool. */
@@ -35,6 +35,11 @@ export interface ProblemSources {
 /** Problems first, then warnings. */
 export function listProblems(sources: ProblemSources): Problem[] {
   const { health, cluster, disk } = sources;
+  // The other problems would be about addresses that are another node's now, and their remedies could harm that node.
+  if (health.isReplaced && cluster?.closed !== undefined) {
+    const report = problemOf("node-closed/replaced", { why: cluster.closed });
+    return [forThisHost({ code: "node-closed", ...report })];
+  }
   const problems: Problem[] = [];
   const add = (label: Label, report: string | ProblemReport): void => {
     const text = typeof report === "string" ? explain(label, report) : report;
@@ -64,15 +69,15 @@ export function listProblems(sources: ProblemSources): Problem[] {
   const refused = sources.refused.filter(
     ({ why }) => why !== PROBLEMS["client-refused/node-pool"].why || sources.pool.free === 0,
   );
-  return [...problems, ...refused]
-    .map((problem) => ({
-      ...problem,
-      why: withHostHints(problem.why),
-      next: withHostHints(problem.next),
-      commands: rewriteCommands(problem.commands ?? [], withHostHints),
-    }))
-    .sort((one, other) => rank(one) - rank(other));
+  return [...problems, ...refused].map(forThisHost).sort((one, other) => rank(one) - rank(other));
 }
+
+const forThisHost = (problem: Problem): Problem => ({
+  ...problem,
+  why: withHostHints(problem.why),
+  next: withHostHints(problem.next),
+  commands: rewriteCommands(problem.commands ?? [], withHostHints),
+});
 
 /** A restart would fail on a file that is gone or invalid. */
 function poolFileKey(difference: string) {

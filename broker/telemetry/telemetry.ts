@@ -162,7 +162,7 @@ function messageOf(event: BusinessEvent): string {
     case "node.running":
       return `node ${event.node} sends no heartbeats, but its machine runs, so it keeps its addresses; run cocoon-net doctor there`;
     case "node.over":
-      return `this node has lost its subnet, and its leases end: ${event.reason}; stop the broker, then run cocoon-net teardown, and init or adopt`;
+      return `this node has lost its subnet, and its leases end: ${event.reason}; cocoon-net status shows what to do`;
     case "reclaim.step":
       return `node ${event.node} is being reclaimed: ${event.step}`;
     case "reclaim.failed":

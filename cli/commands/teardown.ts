@@ -16,7 +16,7 @@ import {
   PEERS_FILE,
   RECENT_VMS_FILE,
   SEEN_MOVES_FILE,
-  readPromises,
+  readMember,
 } from "#state/member-file.ts";
 import { NODE_RECORD_FILE } from "#state/node-record.ts";
 import { type PoolFile, readPoolFile, writePoolFile } from "#state/pool-file.ts";
@@ -25,7 +25,7 @@ import { type Config, cloudEnvironment } from "#config/load.ts";
 import type { Holders } from "#broker/offline/holders.ts";
 import { requireConsent, shown } from "#cli/consent.ts";
 import type { Context } from "#cli/context.ts";
-import { forgetting, freeInCluster } from "#cli/new-pool.ts";
+import { freeInCluster, subnetInCluster } from "#cli/new-pool.ts";
 import { outputOption, showAnswer } from "#cli/output.ts";
 import { reportTo } from "#cli/progress-text.ts";
 import { DRY_RUN, planInWords } from "#cli/plan-text.ts";
@@ -84,11 +84,12 @@ export function teardownCommand(context: Context): Command {
       changes && forced === undefined ? lockBroker(config, keepLeases === true) : undefined;
     const pool = await readPoolFile(config.poolFile);
     if (keepLeases === true) return await handOver(context, command, config, pool);
+    const member = await readMember(join(config.stateDir, MEMBER_FILE));
     const request = {
       platform: config.platform,
       nodeName: config.nodeName,
       includeUntagged: config.includeUntagged,
-      isOver: (await readPromises(join(config.stateDir, MEMBER_FILE))).over !== undefined,
+      isOver: member?.over !== undefined,
       record: { pool, save: (next: PoolFile) => writePoolFile(config.poolFile, next) },
       now: context.now,
       signal: context.interrupted(),
@@ -115,11 +116,7 @@ export function teardownCommand(context: Context): Command {
       ...(cloud?.plan.warnings ?? []),
       ...shown(holders),
       ...(awaitsRelease ? [`${config.brokerLockPath} stays: ${STAYS}`] : []),
-      ...(config.store === undefined || pool === undefined
-        ? []
-        : [
-            `${pool.subnet} stays assigned to ${pool.nodeName} in the cluster, so that the node can be set up again; to free it, run ${forgetting(pool.nodeName)}`,
-          ]),
+      ...(config.store === undefined || pool === undefined ? [] : [subnetInCluster(pool, member)]),
     ];
     const isEmpty =
       warnings.length === 0 &&

@@ -1,16 +1,21 @@
 // What doctor checks of the node's part in its cluster.
 
 import type { DoctorConfig, MachineFacts } from "./machine-facts.ts";
-import { type Finding, findingOf, ok } from "#core/problems/finding.ts";
+import { type Finding, findingOf, ok, skipped } from "#core/problems/finding.ts";
+
+type ClusterFacts = Pick<MachineFacts, "cluster" | "brokerState" | "brokerProblems">;
 
 /** A node that is no member serves all the same. The running broker goes by the store that it was started with. */
 export function checkCluster(
-  { cluster, brokerState }: Pick<MachineFacts, "cluster" | "brokerState">,
+  { cluster, brokerState, brokerProblems }: ClusterFacts,
   { store }: Pick<DoctorConfig, "store">,
 ): readonly Finding[] {
   const check = "cluster";
   if (cluster?.member === true)
     return [ok(check, `is a member, epoch ${cluster.epoch ?? "unknown"}`)];
+  // Only a machine that has lost its subnet reports this code as a problem, and it never registers again.
+  if (brokerProblems.some(({ code, severity }) => code === "node-closed" && severity === "problem"))
+    return [skipped(check, "this machine has lost its subnet")];
   if (cluster !== undefined) {
     const effect =
       cluster.closed === undefined

@@ -13,6 +13,12 @@ export const CLUSTER_PROBLEMS = {
   },
   "cluster-conflict/found": { severity: "problem", what: "{stopped}", advice: "{hint}" },
   "node-closed": { what: "The node accepts no new pods or VMs", run: "cocoon-net nodes" },
+  "node-closed/replaced": {
+    severity: "problem",
+    what: "This machine has lost its subnet, and accepts no pods or VMs",
+    advice: "stop its VMs and containers, then remove its set-up; init or adopt joins it again",
+    run: "systemctl stop cocoon-net && cocoon-net teardown",
+  },
   "store-behind": {
     what: "The central store lacks this node's newest leases",
     why: "{unsynced} addresses have been waiting for up to {lag} s",

@@ -146,6 +146,9 @@ async function asSystemd(broker: BrokerProcess | undefined, command: string): Pr
       await broker.stop();
       await broker.start();
       return "";
+    case "systemctl stop cocoon-net":
+      await broker.stop();
+      return "";
     case "systemctl enable --now cocoon-net":
       if (!isRunning) await broker.start();
       return "";

@@ -1,0 +1,95 @@
+// A machine that comes back after the cluster gave its subnet away: one problem, and a remedy that spares its replacement.
+
+import { join } from "node:path";
+import { expect } from "vitest";
+import { joinSite } from "#test/demo/site.ts";
+import { startBroker } from "#test/kit/broker-process.ts";
+import { client } from "#test/kit/client-packet.ts";
+import { openVms } from "#test/kit/guest-wire.ts";
+import { type LocalNode, localCluster } from "#test/kit/local-cluster.ts";
+import { namespaces } from "#test/kit/namespaces.ts";
+import { followRemedy } from "#test/kit/remedies.ts";
+import { scenarios } from "./stage.ts";
+
+const jsonOf = async (node: LocalNode, line: string) =>
+  JSON.parse((await node.tryCocoonNet(...line.split(" "), "-o", "json")).stdout);
+
+async function comeBackAndTearDown(node: LocalNode) {
+  await node.broker.start();
+  await expect.poll(() => node.broker.logs()).toContain("lost its subnet");
+  const from = async () =>
+    node.broker.ended() === undefined ? (await jsonOf(node, "status")).problems : [];
+  expect(await from()).toMatchObject([{ code: "node-closed", severity: "problem" }]);
+  const doctor = await node.tryCocoonNet("doctor", "--no-cloud");
+  expect(doctor.code).toBe(7);
+  expect(doctor.stdout).not.toMatch(/overlap|store check|registers by itself/);
+  const plan = await node.cocoonNet("teardown", "--dry-run");
+  expect(plan).toContain("--node-name");
+  expect(plan).not.toContain("node forget");
+  await followRemedy(node, "node-closed/replaced", { from });
+}
+
+/** node-2 has two blocks and is off. A third machine with this name has no pool yet. */
+async function withSpare(name: string, undo: AsyncDisposableStack) {
+  const { site, store, nodes, folder } = undo.use(await localCluster("etcd", [[], []]));
+  const [one, old] = [nodes[0]!, nodes[1]!];
+  await old.cocoonNet("pool", "add");
+  await old.broker.stop();
+  const { spare: namespace } = undo.use(await namespaces("spare"));
+  const place = { folder: join(folder, "spare"), index: 3 };
+  const spare = await joinSite({ site, namespace, ...place, store: store.url });
+  Object.assign(spare.env, { COCOON_NET_NODE_NAME: name });
+  return { one, old, spare };
+}
+
+async function takenOver(name: string, undo: AsyncDisposableStack) {
+  const { one, old, spare } = await withSpare(name, undo);
+  const taken = await spare.tryCocoonNet("takeover", "node-2", "--confirm-powered-off", "--yes");
+  expect(taken).toMatchObject({ code: 0, stderr: expect.not.stringContaining("the cloud") });
+  undo.use(await startBroker(spare));
+  const replacement = async () =>
+    (await jsonOf(one, "nodes")).find(({ node }: { node: string }) => node === name);
+  await expect.poll(replacement).toMatchObject({ status: "Ready" });
+  return { old, replacement };
+}
+
+const ADOPT = ["adopt", "--platform", "local", "--manage-iptables"];
+
+scenarios({
+  async "the replacement has the node's name"() {
+    await using undo = new AsyncDisposableStack();
+    const { old, replacement } = await takenOver("node-2", undo);
+    const { epoch, subnets } = await replacement();
+    await comeBackAndTearDown(old);
+    expect((await old.tryCocoonNet(...ADOPT)).stderr).toContain("--node-name");
+    await old.cocoonNet(...ADOPT, "--node-name", "node-9");
+    expect(await replacement()).toMatchObject({ epoch, subnets, status: "Ready" });
+  },
+
+  async "the replacement has another name, and the old machine joins again"() {
+    await using undo = new AsyncDisposableStack();
+    const { old } = await takenOver("node-3", undo);
+    await comeBackAndTearDown(old);
+    await old.cocoonNet(...ADOPT);
+    await old.broker.start();
+    await using vms = openVms(old);
+    expect(await old.leaseOf(await vms.boot(client(1)))).toMatchObject({ mac: client(1) });
+    await expect.poll(async () => (await jsonOf(old, "status")).problems).toEqual([]);
+  },
+
+  async "a new machine took only the name, and teardown names the old epoch"() {
+    await using undo = new AsyncDisposableStack();
+    const { one, old, spare } = await withSpare("node-2", undo);
+    await one.cocoonNet("cluster", "edit", "--threshold", "session=2,alert=2,giveUp=2");
+    await expect.poll(async () => (await spare.tryCocoonNet(...ADOPT)).code).toBe(0);
+    await old.broker.start();
+    await expect.poll(() => old.broker.logs()).toContain("forgotten or replaced");
+    await old.broker.stop();
+    const [, name = ""] = /node forget (\S+)/.exec(await old.cocoonNet("teardown")) ?? [];
+    await one.cocoonNet("node", "forget", name, "--confirm-powered-off");
+    expect(await jsonOf(one, "nodes")).toMatchObject([
+      { node: "node-1" },
+      { node: "node-2", epoch: 2 },
+    ]);
+  },
+});
