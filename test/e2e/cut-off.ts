@@ -128,6 +128,12 @@ const queue = (link: string, qdisc: string) =>
     `tc qdisc del dev ${link} root`,
     `qdisc of ${link} .*${qdisc.split(" ")[0]}`,
   );
+/** The means also stops ARP requests, and the node's entries have expired. */
+const unresolved = (means: Means): Means => ({
+  ...means,
+  name: `${means.name}, without ARP entries`,
+  cut: `${means.cut}; ip neighbour flush all`,
+});
 const port = (words: string, usual: string, cause: string) =>
   inferred(
     `bridge link ${words}`,
@@ -208,6 +214,8 @@ export const MEANS: readonly Means[] = [
   chain("inet", "postrouting", "ip saddr $IP ip daddr $ROUTER drop", "$IP"),
   filter("cni0", "ingress", "ip src $IP"),
   queue("eth0", "pfifo limit 0"),
+  unresolved(queue("eth0", "pfifo limit 0")),
+  unresolved(filter("eth0", "egress", "u32 0 0")),
   inferred(
     "an IPsec policy",
     "ip xfrm policy add src $IP dst $ROUTER dir fwd action block",

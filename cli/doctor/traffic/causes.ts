@@ -27,6 +27,7 @@ import {
   ownAddress,
   portState,
   queues,
+  stalled,
   unresolved,
   untracedRule,
   wrongRoute,
@@ -167,6 +168,7 @@ function suspectsOf(
     () => wrongRoute(route, lost, bridge),
     () => linkState(exit),
     () => (port === undefined ? undefined : arpOff(host)),
+    () => stalled(exit),
     () => unresolved(route),
     ...sending(exit),
   ];

@@ -43,17 +43,21 @@ export async function portState(facts: LinkFacts | undefined, bridge: LinkFacts)
     : problemOf("path/vlan", { port, own, wanted, bridge: bridge.ifname });
 }
 
+/** A filter that only classifies or mirrors lets the packet go on. A BPF program may do anything. */
+const DROPS = /\b(drop|shot|stolen)\b/;
+const MAY_DROP = /\b(drop|shot|stolen|bpf)\b/;
+
 export async function filters(
   link: LinkFacts | undefined,
   direction: "ingress" | "egress",
+  actions: RegExp = MAY_DROP,
 ): Suspicion {
   if (link === undefined) return undefined;
   const found = [
     ...(await readFilters(link.ifname, direction)),
     ...(direction === "egress" ? await readFilters(link.ifname, "root") : []),
   ];
-  // A filter that only classifies or mirrors lets the packet go on.
-  const filter = found.find((one) => /\b(drop|shot|stolen|bpf)\b/.test(one));
+  const filter = found.find((one) => actions.test(one));
   if (filter !== undefined)
     return problemOf("path/filter", { link: link.ifname, direction, filter });
   return direction === "ingress" && link.xdp !== undefined
@@ -68,6 +72,16 @@ export async function queues(link: LinkFacts | undefined): Suspicion {
   const queue =
     all.findLast(({ waiting }) => waiting > 0) ?? all.findLast(({ dropped }) => dropped > 0);
   return queue && problemOf("path/queue", { link: link.ifname, ...queue });
+}
+
+/** What stops the link's ARP requests too. A BPF program, or earlier drops of a queue that sends, prove too little. */
+export async function stalled(link: LinkFacts | undefined): Suspicion {
+  if (link === undefined) return undefined;
+  const queue = (await readQueues(link.ifname)).findLast(
+    ({ sent, dropped, waiting }) => waiting > 0 || (sent === 0 && dropped > 0),
+  );
+  if (queue !== undefined) return problemOf("path/queue", { link: link.ifname, ...queue });
+  return filters(link, "egress", DROPS);
 }
 
 export const mtu = (link: LinkFacts | undefined, size = 0): Report | undefined =>
