@@ -13,7 +13,8 @@ import { waitFor } from "#test/kit/wait-for.ts";
 /** How often an idle broker's loop may wait anew in {@link IDLE_SECONDS}; two for each time that it is woken. */
 const IDLE_WAITS = 120;
 const IDLE_SECONDS = 20;
-const SETTLED_MS = 35_000;
+/** The broker collects the garbage of its start after 30 or 45 s (broker/process/gc.ts). The limit leaves out the work of each full minute. */
+const SETTLED_MS = 65_000;
 
 test("an idle broker that manages firewall rules is seldom awake, and runs no program", async () => {
   await using folder = await temporaryFolder();
