@@ -16,8 +16,8 @@ export interface Link {
   readonly addresses: readonly string[];
 }
 
-/** A program that is run here answers within this, or is ended. */
-const PROGRAM_DEADLINE_MS = 10_000;
+/** `ip` waits for a kernel lock that all namespaces share. Removing a thousand links can hold it for 25 s on a busy machine. */
+const PROGRAM_DEADLINE_MS = 60_000;
 /** A node with a thousand guests' links prints about a megabyte. */
 const MAX_OUTPUT_BYTES = 64 * 1_024 * 1_024;
 /** Built on other links, and may carry the MAC of one. */

@@ -77,7 +77,7 @@ const hasEnded = (running: ReturnType<World["node"]["startCocoonNet"]>): boolean
 async function finish(world: World): Promise<void> {
   const again = await world.node.tryCocoonNet(...world.init);
   if (again.code !== 0) {
-    expect(again.stderr).toMatch(/a teardown of this node was interrupted/);
+    expect(again.stderr, again.stderr).toMatch(/a teardown of this node was interrupted/);
     await run(world, "teardown");
     await run(world, "init");
   }
