@@ -16,7 +16,7 @@ export interface Link {
   readonly addresses: readonly string[];
 }
 
-/** `ip` waits for a kernel lock that all namespaces share. Removing a thousand links can hold it for 25 s on a busy machine. */
+/** `ip` waits for a kernel lock that all namespaces share. On a busy machine with a thousand links, that can take 25 s. */
 const PROGRAM_DEADLINE_MS = 60_000;
 /** A node with a thousand guests' links prints about a megabyte. */
 const MAX_OUTPUT_BYTES = 64 * 1_024 * 1_024;
