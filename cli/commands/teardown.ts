@@ -140,7 +140,9 @@ export function teardownCommand(context: Context): Command {
     if (pool !== undefined)
       await context.terminal.progress("removing the node's set-up", () => removeNode(config, pool));
     await cloud?.run(reportTo(context.terminal));
-    if (config.store !== undefined && pool !== undefined && pool.blocks.length > 0)
+    // A machine whose epoch has ended can free nothing in the store.
+    const isMember = config.store !== undefined && member?.ended === undefined;
+    if (isMember && pool !== undefined && pool.blocks.length > 0)
       await freeInCluster(context, config, pool);
     await removeConflists(context, config, ours);
     if (cronFile !== undefined) await rm(cronFile, { force: true });

@@ -85,7 +85,10 @@ scenarios({
     await old.broker.start();
     await expect.poll(() => old.broker.logs()).toContain("forgotten or replaced");
     await old.broker.stop();
-    const [, name = ""] = /node forget (\S+)/.exec(await old.cocoonNet("teardown")) ?? [];
+    await old.plug("down");
+    const removed = await old.tryCocoonNet("teardown");
+    expect(removed).toMatchObject({ code: 0, stderr: expect.not.stringContaining("node forget") });
+    const [, name = ""] = /node forget (\S+)/.exec(removed.stdout) ?? [];
     await one.cocoonNet("node", "forget", name, "--confirm-powered-off");
     expect(await jsonOf(one, "nodes")).toMatchObject([
       { node: "node-1" },
