@@ -2,6 +2,7 @@
 
 import { getSystemErrorName } from "node:util";
 import koffi from "koffi";
+import { lastErrno, libcCall } from "#io/libc-call.ts";
 
 const AF_UNIX = 1;
 const SOCK_DGRAM = 2;
@@ -9,14 +10,9 @@ const SOCK_CLOEXEC = 0o2000000;
 const MSG_DONTWAIT = 0x40;
 const [SOL_SOCKET, SCM_RIGHTS] = [1, 1];
 
-const libc = koffi.load("libc.so.6");
-const openSocket = libc.func("int socket(int, int, int)") as (
-  ...of: [family: number, type: number, protocol: number]
-) => number;
-const close = libc.func("int close(int)") as (fd: number) => number;
-const sendmsg = libc.func("int64_t sendmsg(int, const void *, int)") as (
-  ...of: [fd: number, message: Buffer, flags: number]
-) => number;
+const openSocket = libcCall("int socket(int, int, int)");
+const close = libcCall("int close(int)");
+const sendmsg = libcCall("int64_t sendmsg(int, const void *, int)");
 
 /**
  * Answers with the system's name of what went wrong, such as ENOENT, or undefined when the datagram is sent. Never waits: a
@@ -26,7 +22,7 @@ export function sendDatagram(path: string, text: string, fd?: number): string | 
   const socket = openDatagramSocket();
   const message = messageOf(unixAddress(path), Buffer.from(text, "utf8"), rightsOf(fd));
   const sent = sendmsg(socket, message, MSG_DONTWAIT);
-  const fault = sent < 0 ? getSystemErrorName(-koffi.errno()) : undefined;
+  const fault = sent < 0 ? getSystemErrorName(-lastErrno()) : undefined;
   close(socket);
   return fault;
 }

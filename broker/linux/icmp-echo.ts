@@ -7,7 +7,8 @@ import { BrokerError } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import { DEFAULT_TTL, type Echo, type EchoAnswer } from "#broker/peers/route-probes.ts";
 import { complement } from "#broker/dhcp/checksum.ts";
-import { AF_INET, CLOEXEC, NONBLOCK, SOCK_RAW, int32, lastErrno, socketCalls } from "./libc.ts";
+import { AF_INET, CLOEXEC, NONBLOCK, SOCK_RAW, int32, socketCalls } from "./libc.ts";
+import { lastErrno } from "#io/libc-call.ts";
 
 const [ICMP, SOL_IP, IP_HDRINCL] = [1, 0, 3];
 const icmp = { reply: 0, request: 8, timeExceeded: 11 } as const;

@@ -1,6 +1,7 @@
 // Says when something has come on a socket that Node cannot wait for: the kernel sends SIGIO (fcntl(2)).
 
-import { NONBLOCK, lastErrno, socketCalls } from "./libc.ts";
+import { NONBLOCK, socketCalls } from "./libc.ts";
+import { lastErrno } from "#io/libc-call.ts";
 import { BrokerError } from "#core/errors.ts";
 
 const F_SETFL = 4;

@@ -1,6 +1,7 @@
 // The calls into libc that Node has no function for, and their constants.
 
 import koffi from "koffi";
+import { libcCall as call } from "#io/libc-call.ts";
 
 /** Of linux/socket.h, linux/net.h and asm-generic/fcntl.h. */
 export const [AF_UNIX, AF_INET, AF_BRIDGE, AF_INET6, AF_NETLINK, AF_PACKET] = [1, 2, 7, 10, 16, 17];
@@ -27,12 +28,7 @@ export const socketOptions = {
 } as const;
 export type SocketOption = keyof typeof socketOptions;
 
-const libc = koffi.load("libc.so.6");
-type Call = (...values: readonly (number | string | Uint8Array | null)[]) => number;
-/** koffi checks the number and the types of the arguments at each call. */
-const call = (prototype: string): Call => libc.func(prototype);
-
-/** A negative result is followed by {@link lastErrno}. */
+/** A negative result is followed by `lastErrno`. */
 export const socketCalls = {
   socket: call("int socket(int family, int type, int protocol)"),
   bind: call("int bind(int fd, const void *address, uint32_t size)"),
@@ -64,8 +60,6 @@ export const trimHeap = (): void => void mallocTrim(0);
 
 /** Index of a network interface in this namespace; `undefined` when there is none of that name. */
 export const interfaceIndex = (name: string): number | undefined => nameToIndex(name) || undefined;
-
-export const lastErrno = (): number => koffi.errno();
 
 /** The buffer's address, for structures that point at one another. The buffer must outlive the call. */
 export const addressOf = (buffer: Buffer): bigint => BigInt(koffi.address(buffer));

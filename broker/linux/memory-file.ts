@@ -2,7 +2,8 @@
 
 import { closeSync, writeSync } from "node:fs";
 import { getSystemErrorName } from "node:util";
-import { lastErrno, memfdCreate } from "./libc.ts";
+import { memfdCreate } from "./libc.ts";
+import { lastErrno } from "#io/libc-call.ts";
 
 const MFD_CLOEXEC = 1;
 

@@ -1,7 +1,7 @@
 // A port of this namespace's loopback that is a test's own: nobody else is given it, also while the server that has it is down.
 
-import koffi from "koffi";
-import { lastErrno, socketCalls } from "#broker/linux/libc.ts";
+import { socketCalls } from "#broker/linux/libc.ts";
+import { lastErrno } from "#io/libc-call.ts";
 
 const AF_INET = 2;
 const SOCK_STREAM = 1;
@@ -10,12 +10,6 @@ const SOL_SOCKET = 1;
 const SO_REUSEADDR = 2;
 const LOOPBACK = [127, 0, 0, 1];
 const ADDRESS_SIZE = 16;
-
-const getsockname = koffi.load("libc.so.6").func("int getsockname(int, void *, void *)") as (
-  socket: number,
-  address: Buffer,
-  length: Buffer,
-) => number;
 
 export interface ReservedPort extends Disposable {
   readonly port: number;
@@ -30,7 +24,7 @@ export function reservePort(): ReservedPort {
   const isBound =
     socketCalls.setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, int32(1), 4) === 0 &&
     socketCalls.bind(socket, address, address.length) === 0 &&
-    getsockname(socket, address, int32(address.length)) === 0;
+    socketCalls.getsockname(socket, address, int32(address.length)) === 0;
   if (!isBound) throw new Error(`no port is to be had (errno ${lastErrno()})`);
   return {
     port: address.readUInt16BE(2),

@@ -1,7 +1,7 @@
 // A tap device that this process holds open, as a hypervisor does for a VM's network card.
 
 import { closeSync, constants, openSync, writeSync } from "node:fs";
-import koffi from "koffi";
+import { lastErrno, libcCall } from "#io/libc-call.ts";
 import { enterNamespace } from "./fresh-namespace.ts";
 
 const TUNSETIFF = 0x400454ca;
@@ -19,14 +19,9 @@ const SOCK_DGRAM = 2;
 const EBUSY = 16;
 const IFREQ = { size: 40, value: 16 };
 
-const libc = koffi.load("libc.so.6");
-const socket = libc.func("int socket(int, int, int)") as (...of: number[]) => number;
-const ioctl = libc.func("int ioctl(int, unsigned long, void *)") as (
-  ...of: [number, number, Buffer]
-) => number;
-const read = libc.func("int64_t read(int, void *, size_t)") as (
-  ...of: [number, Buffer, number]
-) => number;
+const socket = libcCall("int socket(int, int, int)");
+const ioctl = libcCall("int ioctl(int, unsigned long, void *)");
+const read = libcCall("int64_t read(int, void *, size_t)");
 const received = Buffer.alloc(16_384);
 
 /** A bridge in a network namespace. Every node of the kit is one. */
@@ -93,7 +88,7 @@ function configure(fd: number, request: number, name: string, value = 0) {
   const ifreq = Buffer.alloc(IFREQ.size);
   ifreq.write(name);
   ifreq.writeInt32LE(value, IFREQ.value);
-  const errno = ioctl(fd, request, ifreq) === 0 ? 0 : koffi.errno();
+  const errno = ioctl(fd, request, ifreq) === 0 ? 0 : lastErrno();
   if (errno !== 0 && !(request === SIOCBRADDIF && errno === EBUSY))
     throw new Error(`ioctl 0x${request.toString(16)} on ${name} failed with errno ${errno}`);
   return {

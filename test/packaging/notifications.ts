@@ -1,7 +1,8 @@
 // The end of NOTIFY_SOCKET that is systemd's (sd_notify(3)): keeps what a service says of itself.
 
 import { chmodSync, rmSync } from "node:fs";
-import { addressOf, lastErrno, socketCalls } from "#broker/linux/libc.ts";
+import { addressOf, socketCalls } from "#broker/linux/libc.ts";
+import { lastErrno } from "#io/libc-call.ts";
 import { openDatagramSocket, unixAddress } from "#service/datagram.ts";
 
 const MSG_DONTWAIT = 0x40;

@@ -7,11 +7,11 @@ import {
   NONBLOCK,
   SOCK_RAW,
   int32,
-  lastErrno,
   socketCalls,
   tryAttachFilter,
   trySetOption,
 } from "#broker/linux/libc.ts";
+import { lastErrno } from "#io/libc-call.ts";
 import { foreignChangesFilter } from "#broker/linux/packets/dhcp-filter.ts";
 import { type Message, flag, messageType, readMessages, writeMessage } from "./netlink-codec.ts";
 import { NetlinkError, errno } from "./netlink-error.ts";

@@ -13,12 +13,12 @@ import {
   addressOf,
   int32,
   interfaceIndex,
-  lastErrno,
   socketCalls,
   tryAttachFilter,
   tryGetOption,
   trySetOption,
 } from "#broker/linux/libc.ts";
+import { lastErrno } from "#io/libc-call.ts";
 
 const MSG_DONTWAIT = 0x40;
 export const ETH_P_ALL = 3;

@@ -2,14 +2,13 @@
 
 import { randomBytes } from "node:crypto";
 import { closeSync, constants, openSync } from "node:fs";
-import koffi from "koffi";
+import { lastErrno, libcCall } from "#io/libc-call.ts";
 import { runCommand } from "#broker/linux/command.ts";
 import { BrokerError } from "#core/errors.ts";
 import { type Mac, macFromBytes } from "#core/address/address.ts";
 
-const libc = koffi.load("libc.so.6");
-const unshare = libc.func("int unshare(int)") as (flags: number) => number;
-const setns = libc.func("int setns(int, int)") as (file: number, kind: number) => number;
+const unshare = libcCall("int unshare(int)");
+const setns = libcCall("int setns(int, int)");
 const CLONE_NEWNET = 0x4000_0000;
 const OWN = "/proc/thread-self/ns/net";
 
@@ -69,7 +68,7 @@ function visit<Result>(enter: () => number, work: () => Result): Result {
     if (enter() !== 0)
       throw new BrokerError(
         "permission-denied",
-        `cannot enter a network namespace for the probes (errno ${koffi.errno()})`,
+        `cannot enter a network namespace for the probes (errno ${lastErrno()})`,
         { hint: "run doctor --traffic as root" },
       );
     return work();

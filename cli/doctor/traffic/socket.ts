@@ -2,7 +2,8 @@
 
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
-import { CLOEXEC, NONBLOCK, int32, lastErrno, socketCalls as calls } from "#broker/linux/libc.ts";
+import { CLOEXEC, NONBLOCK, int32, socketCalls as calls } from "#broker/linux/libc.ts";
+import { lastErrno } from "#io/libc-call.ts";
 import { ipBytes, readIp } from "#broker/linux/netlink/route-codec.ts";
 import { type Family, type Ip, ip as toIp } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
