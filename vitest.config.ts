@@ -15,7 +15,7 @@ const ALONE_FOLDERS = ["demo"];
 /** Folders of tests that take too long for `make test`, or that test the fake clouds themselves; `make test-full` runs them. */
 const LONG_FOLDERS = ["long", "clouds"];
 /** Long tests that look at the whole machine, or need all of it. */
-const LONG_ALONE_FILES = ["bench-cluster", "demos", "fresh-machine"].map(
+const LONG_ALONE_FILES = ["bench-alone", "demos", "fresh-machine"].map(
   (name) => `test/long/${name}.test.ts`,
 );
 /** Folders of tests that need Kubernetes programs, which apt does not have; `make test-kubernetes` runs them. */

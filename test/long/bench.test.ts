@@ -3,13 +3,12 @@
 import { join, resolve } from "node:path";
 import { expect, test } from "vitest";
 import { rowsNamed } from "#bench/rows.ts";
-import { clusterRows } from "#bench/rows/cluster.ts";
-import { LIMIT_MS, measureOnce } from "#test/bench/measure-once.ts";
+import { ALONE_ROWS, LIMIT_MS, measureOnce } from "#test/bench/measure-once.ts";
 import { run } from "#test/kit/process.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
-/** bench-cluster.test.ts has the others. */
-const rows = rowsNamed([]).filter((row) => !clusterRows.includes(row));
+/** bench-alone.test.ts has the others. */
+const rows = rowsNamed([]).filter((row) => !ALONE_ROWS.includes(row));
 
 test.for(rows)("$name", (row) => measureOnce(row));
 
