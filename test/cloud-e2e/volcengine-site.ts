@@ -2,7 +2,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
-import { addBridge, joinByVeth, type NetworkNamespace } from "#test/kit/namespaces.ts";
+import { addRouter, joinByVeth, type NetworkNamespace } from "#test/kit/namespaces.ts";
 import { type CloudNode, makeCloudNode } from "./cloud-node.ts";
 import { type FakeCloud, startFakeCloud } from "./fake-cloud.ts";
 import { follow } from "./follow.ts";
@@ -45,7 +45,7 @@ export async function makeVolcengineSite(
   folder: string,
   machines: readonly NetworkNamespace[],
 ): Promise<VolcengineSite> {
-  await addBridge(site, "lan0", `${HOSTS_ROUTER}/20`);
+  await addRouter(site, "lan0", `${HOSTS_ROUTER}/20`);
   for (const [index, namespace] of machines.entries()) {
     const mac = `00:16:3e:a0:00:0${index + 1}`;
     await joinByVeth(

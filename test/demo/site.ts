@@ -2,7 +2,7 @@
 import { dhcpClient, type Tenant } from "./tenant.ts";
 import { type Container, type Containerd, startContainerd } from "#test/containerd/containerd.ts";
 import { type BrokerProcess, startBroker } from "#test/kit/broker-process.ts";
-import { addBridge, joinByVeth, type NetworkNamespace } from "#test/kit/namespaces.ts";
+import { addRouter, joinByVeth, type NetworkNamespace } from "#test/kit/namespaces.ts";
 import { layOutNode, type Node } from "#test/kit/node.ts";
 
 const LAN = "lan0";
@@ -11,7 +11,7 @@ const nodeIp = (index: number): string => `192.0.2.1${index}`;
 
 /** Makes `site` the router of a network, which the store's clients reach at ROUTER. */
 export async function makeNetwork(site: NetworkNamespace): Promise<void> {
-  await addBridge(site, LAN, `${ROUTER}/24`);
+  await addRouter(site, LAN, `${ROUTER}/24`);
   await site.exec(["sysctl", "-qw", "net.ipv4.ip_forward=1"]);
 }
 

@@ -3,7 +3,13 @@
 import { readFile, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { type NetworkNamespace, addBridge, joinByVeth, namespaces } from "#test/kit/namespaces.ts";
+import {
+  type NetworkNamespace,
+  addBridge,
+  addRouter,
+  joinByVeth,
+  namespaces,
+} from "#test/kit/namespaces.ts";
 import { openNodePod } from "#test/kit/node-pod.ts";
 import { layOutNode } from "#test/kit/node.ts";
 import { callPlugin } from "#test/kit/plugin-call.ts";
@@ -49,7 +55,7 @@ async function machineOn(
 test("the new node waits for the old machine, which stops although it cannot read its Node", async () => {
   await using folder = await temporaryFolder();
   await using net = await namespaces("lan", "old", "new");
-  await addBridge(net.lan, "lan", "192.0.2.1/24");
+  await addRouter(net.lan, "lan", "192.0.2.1/24");
   const old = await machineOn(net.lan, net.old, folder.path, 11);
   await using oldBroker = old.start();
   await expect.poll(old.conflists).toContain("29-cocoon-net.conflist");
@@ -75,7 +81,7 @@ test("the new node waits for the old machine, which stops although it cannot rea
 test("range-check=false serves beside another cluster that has the same range", async () => {
   await using folder = await temporaryFolder();
   await using net = await namespaces("lan", "node");
-  await addBridge(net.lan, "lan", "192.0.2.1/24");
+  await addRouter(net.lan, "lan", "192.0.2.1/24");
   await addBridge(net.lan, "cni0", "10.88.1.1/24");
   const node = await machineOn(net.lan, net.node, folder.path, 11);
   await using _broker = node.start({ COCOON_NET_RANGE_CHECK: "false" });
@@ -86,7 +92,7 @@ test("range-check=false serves beside another cluster that has the same range", 
 test("a deleted Node answers no VM, also after a restart without the API server", async () => {
   await using folder = await temporaryFolder();
   await using net = await namespaces("lan", "node", "vm");
-  await addBridge(net.lan, "lan", "192.0.2.1/24");
+  await addRouter(net.lan, "lan", "192.0.2.1/24");
   const machine = await machineOn(net.lan, net.node, folder.path, 11);
   const ask = async (tries: number) =>
     (await net.vm.attempt(["busybox", "udhcpc", "-fnq", "-T1", `-t${tries}`, "-s/bin/true"]))
@@ -116,7 +122,7 @@ test("a deleted Node answers no VM, also after a restart without the API server"
 test("a node adds no block that Kubernetes does not know", async () => {
   await using folder = await temporaryFolder();
   await using net = await namespaces("lan", "node");
-  await addBridge(net.lan, "lan", "192.0.2.1/24");
+  await addRouter(net.lan, "lan", "192.0.2.1/24");
   const machine = await machineOn(net.lan, net.node, folder.path, 11);
   await using _broker = machine.start();
   await expect.poll(machine.conflists).toContain("29-cocoon-net.conflist");

@@ -97,6 +97,19 @@ export async function addBridge(
   }
 }
 
+/** Without a MAC of its own, a bridge takes that of a new port, and the nodes' ARP entries for it stop working. */
+export const ROUTER_MAC = "02:00:5e:10:00:01";
+
+/** A bridge that is the switch and the router of several nodes. */
+export async function addRouter(
+  namespace: NetworkNamespace,
+  bridge: string,
+  address: string,
+): Promise<void> {
+  await addBridge(namespace, bridge, address);
+  await namespace.exec(["ip", "link", "set", bridge, "address", ROUTER_MAC]);
+}
+
 export type VethEnd = {
   namespace: NetworkNamespace;
   link: string;

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { askSocket, startBroker } from "#test/kit/broker-process.ts";
 import { centralServers } from "#test/kit/central-server.ts";
 import { openVms } from "#test/kit/guest-wire.ts";
-import { type NetworkNamespace, joinByVeth, namespaces } from "#test/kit/namespaces.ts";
+import { type NetworkNamespace, addRouter, joinByVeth, namespaces } from "#test/kit/namespaces.ts";
 import { ROUTER_IP, layOutNode } from "#test/kit/node.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
@@ -18,8 +18,7 @@ export type SiteNode = Awaited<ReturnType<typeof addNode>>;
 export async function openSite(stack: AsyncDisposableStack, backend?: string) {
   const folder = stack.use(await temporaryFolder()).path;
   const { lan } = stack.use(await namespaces("lan"));
-  await lan.exec(["ip", "link", "add", "lan", "up", "type", "bridge"]);
-  await lan.exec(["ip", "addr", "add", `${ROUTER_IP}/24`, "dev", "lan"]);
+  await addRouter(lan, "lan", `${ROUTER_IP}/24`);
   const store = stack.use(await centralServers[backend ?? ""]?.({ namespace: lan, ip: ROUTER_IP }));
   return { stack, folder, lan, store };
 }

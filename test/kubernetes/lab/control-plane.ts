@@ -3,6 +3,7 @@
 import { randomUUID } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { ROUTER_MAC } from "#test/kit/namespaces.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
 import type { Machine } from "./machine.ts";
 
@@ -24,7 +25,7 @@ export async function startControlPlane(
   hasIpv6: boolean,
 ): Promise<void> {
   await machine.sh(`
-    ip link add lan up type bridge; ip address add ${ROUTER}/24 dev lan
+    ip link add lan address ${ROUTER_MAC} up type bridge; ip address add ${ROUTER}/24 dev lan
     openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=lab -keyout key.pem -out cert.pem \
       -addext subjectAltName=IP:${ROUTER},IP:10.96.0.1,IP:fd00:96::1`);
   if (hasIpv6) await machine.sh(`ip address add ${ipv6Of(ROUTER)}/64 dev lan nodad`);
