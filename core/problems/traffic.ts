@@ -182,7 +182,7 @@ export const TRAFFIC_PROBLEMS = {
   },
   "path/unresolved": {
     ...FAILS,
-    why: "{hop} does not answer ARP on {link}",
+    why: "{hop} does not answer {question} on {link}",
     advice: "check that host, and the link to it",
   },
   "path/ipsec": {

@@ -177,7 +177,11 @@ test("doctor --traffic tests both families, and names the rule that drops IPv6",
   expect((await overIpv6("db")).others).toEqual([
     expect.stringMatching(/to outside over IPv6: .*table (ip6 )?mangle, chain FORWARD/),
   ]);
-  await sh(node, "ip6tables -t mangle -D FORWARD -o eth0 -j DROP; ip -6 route del default");
+  await sh(node, "ip6tables -t mangle -D FORWARD -o eth0 -j DROP");
+  const queue = expect.stringMatching(/to target over IPv6: .*qdisc of eth0 .*pfifo/);
+  await sh(node, "tc qdisc add dev eth0 root pfifo limit 0; ip -6 neighbour flush dev eth0");
+  expect((await overIpv6("--to", "[fd00:1::1]:80")).others).toEqual([queue, queue]);
+  await sh(node, "tc qdisc del dev eth0 root; ip -6 route del default");
 });
 
 test("after a restart, a DHCPv4 RELEASE still leaves the twin to its VM", async () => {

@@ -4,7 +4,17 @@ import type { Route } from "#broker/linux/host-settings.ts";
 import { sysctls } from "#broker/linux/sysctl.ts";
 import { problemOf } from "#core/problems/table.ts";
 import type { Journey, Observation } from "./journey.ts";
-import { type Suspect, filters, misdirected, mtu, portState, unresolved } from "./suspects.ts";
+import {
+  type Suspect,
+  filters,
+  linkState,
+  misdirected,
+  mtu,
+  portState,
+  queues,
+  stalled,
+  unresolved,
+} from "./suspects.ts";
 
 const FORWARDING = "net/ipv6/conf/all/forwarding";
 
@@ -13,7 +23,7 @@ export function ipv6Suspects(
   route: Route,
   { bridge, links }: Observation,
 ): readonly Suspect[] {
-  const [host, entry, port] = [bridge, from.link, to.link].map((name) =>
+  const [host, entry, port, routed] = [bridge, from.link, to.link, route.exit].map((name) =>
     links.find(({ ifname }) => ifname === name),
   );
   if (isDelivered && to.kind === "guest")
@@ -36,7 +46,11 @@ export function ipv6Suspects(
     () => mtu(port, flow.size),
     () => filters(entry, "ingress"),
     () => filters(port, "egress"),
+    () => linkState(routed),
+    () => stalled(routed),
     () => unresolved(route),
+    () => filters(routed, "egress"),
+    ...[routed, port].map((link) => () => queues(link)),
     () => problemOf("path/ipv6", { to: to.ip, route: route.text }),
   ];
 }

@@ -118,8 +118,9 @@ export async function ownAddress(ip: End["ip"]): Suspicion {
 export async function unresolved({ to, exit = "", text }: Route): Suspicion {
   const hop = / via (\S+)/.exec(text)?.[1] ?? to;
   const [entry = ""] = await linesFrom("ip", "neighbour", "show", hop, "dev", exit);
+  const question = hop.includes(":") ? "neighbour discovery" : "ARP";
   return /FAILED|INCOMPLETE/.test(entry)
-    ? problemOf("path/unresolved", { hop, link: exit })
+    ? problemOf("path/unresolved", { hop, question, link: exit })
     : undefined;
 }
 
