@@ -9,6 +9,7 @@ import type { CentralStore } from "#cluster/central-store.ts";
 import { type FoundAddress, findAddress } from "#cluster/find-address.ts";
 import { type PlanEntry, planAround } from "#cluster/find-in-plan.ts";
 import { nameReservedAt } from "#cluster/moves/reserved-names.ts";
+import { reservedHolder } from "#cluster/moves/stored-reservations.ts";
 import { readClusterConfig } from "#cluster/records.ts";
 import type { Context } from "#cli/context.ts";
 import { tellNonsense } from "#cli/nonsense-text.ts";
@@ -54,6 +55,8 @@ interface Explained extends FoundAddress {
   readonly range: string | undefined;
   /** The VM name of a reservation of the cluster. */
   readonly reservedFor: string | undefined;
+  /** The holder of any reservation, such as `MAC 52:54:00:00:00:01`. */
+  readonly reservation: string | undefined;
 }
 
 async function explain(central: CentralStore, asked: Ip): Promise<Explained> {
@@ -74,6 +77,10 @@ async function explain(central: CentralStore, asked: Ip): Promise<Explained> {
     plan,
     range: range && formatPrefix(range),
     reservedFor,
+    reservation:
+      reservedFor === undefined
+        ? await reservedHolder(central, ip, found.blocks[0])
+        : `VM ${reservedFor}`,
   };
 }
 
@@ -104,8 +111,8 @@ function planPair({
 }
 
 /** Of an address that no node has leased. */
-function stateInPlan({ plan, range, blocks, reservedFor }: Explained): string {
-  if (reservedFor !== undefined) return "reserved";
+function stateInPlan({ plan, range, blocks, reservation }: Explained): string {
+  if (reservation !== undefined) return "reserved";
   if (range !== undefined || blocks.length > 0) return "free, according to the store";
   const holder = plan.find(({ kind }) => kind !== "IPPool");
   if (holder?.coolDownUntil !== undefined) return `cooling down until ${holder.coolDownUntil}`;
@@ -138,7 +145,7 @@ function forPeople(found: Explained, now: number): string {
     ],
     ["moving", move && `from ${move.from.node} to ${move.to.node}, begun ${time(move.since)}`],
     ["state", lease?.state ?? stateInPlan(found)],
-    ["reserved", found.reservedFor && `for VM ${found.reservedFor}`],
+    ["reserved", found.reservation && `for ${found.reservation}`],
     ["node", lease?.node],
     ["name", lease?.name],
     ["owner", lease?.holder],

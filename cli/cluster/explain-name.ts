@@ -7,6 +7,7 @@ import { BrokerError } from "#core/errors.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { type PlanEntry, namedInPlan } from "#cluster/find-in-plan.ts";
 import { readReserved, reservedKey } from "#cluster/moves/reserved-names.ts";
+import { findReserved } from "#cluster/moves/stored-reservations.ts";
 import { readAddressPage } from "#cluster/read-addresses.ts";
 import { readBlocks } from "#cluster/registration.ts";
 
@@ -47,6 +48,7 @@ async function search(central: CentralStore, subject: string): Promise<FoundName
   const [entry] = await central.store.get([reservedKey(central.keys, subject)]);
   const reserved = readReserved(entry?.value ?? "")?.ip;
   if (reserved !== undefined && !ips.includes(reserved)) ips.unshift(reserved);
+  if (ips.length === 0) ips.push(...(await findReserved(central, subject)).map(({ ip }) => ip));
   const blocks = (await readBlocks(central.store, central.keys))
     .filter(({ node }) => node === subject)
     .map(({ prefix }) => formatPrefix(prefix));

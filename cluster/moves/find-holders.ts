@@ -7,6 +7,7 @@ import { readAddress } from "#cluster/records.ts";
 import { readOrphans } from "./orphans.ts";
 import { readMoves } from "./read-moves.ts";
 import { readReserved, reservedKey } from "./reserved-names.ts";
+import { findReserved } from "./stored-reservations.ts";
 
 export interface HeldAddress {
   readonly ip: Ip;
@@ -49,5 +50,5 @@ export async function findAddresses(
     const { mac, sticky, vmID, attached } = move.lease ?? {};
     if (isKept(sticky) || [mac, vmID, attached?.containerId].includes(name)) found.set(ip, { ip });
   }
-  return [...found.values()];
+  return found.size > 0 ? [...found.values()] : findReserved(central, name);
 }
