@@ -84,6 +84,8 @@ export const clusterStatus = z.object({
   epoch: z.optional(count),
   /** Why it is none. */
   reason: z.optional(z.string()),
+  /** The cluster has refused the node. `problems` has the remedy. */
+  refused: z.optional(z.boolean()),
   /** Why the node gives nothing new away; absent while it does. */
   closed: z.optional(z.string()),
   /** Seconds for which the store has not had the node's newest leases. */

@@ -2,12 +2,22 @@
 
 import { formatPrefix } from "#core/address/prefix.ts";
 import type { Applicant, Refusal } from "#core/cluster/membership.ts";
-import { BrokerError } from "#core/errors.ts";
+import { BrokerError, type ErrorCode } from "#core/errors.ts";
 import { Keys } from "./keys.ts";
 
 /** What is left to a machine whose epoch is over. */
 export const SET_UP_ANEW =
   "stop this machine's VMs, its containers and the broker, then run cocoon-net teardown, and init or adopt";
+
+/** Registration ends with these when the store works and the answer is no. */
+const REFUSALS: ReadonlySet<ErrorCode> = new Set([
+  "not-confirmed",
+  "address-unavailable",
+  "node-given-up",
+  "node-replaced",
+]);
+
+export const isRefusal = ({ code }: BrokerError): boolean => REFUSALS.has(code);
 
 export const noCluster = (keys: Keys): BrokerError =>
   new BrokerError("no-pool", `there is no cluster at ${keys.shown(keys.root)}`, {

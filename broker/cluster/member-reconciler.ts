@@ -4,9 +4,9 @@
 import { randomUUID } from "node:crypto";
 import { type Prefix, containsPrefix, formatPrefix, isSingle } from "#core/address/prefix.ts";
 import { type Block, isOutdated, rivalsOf } from "#core/cluster/membership.ts";
-import { BrokerError, type ErrorCode, toBrokerError } from "#core/errors.ts";
+import { BrokerError, toBrokerError } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
-import { SET_UP_ANEW, noCluster } from "#cluster/admission-error.ts";
+import { SET_UP_ANEW, isRefusal, noCluster } from "#cluster/admission-error.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { readRules } from "#cluster/cluster-settings.ts";
 import { restoreBlocks } from "#cluster/growth/further-blocks.ts";
@@ -43,13 +43,6 @@ import type { SelfFence } from "./self-fence.ts";
 
 /** After a refusal that no change of the node's own keys resolves. */
 const RETRY: Millis = 15 * SECOND;
-/** Registration ends with these when the store works and the answer is no. */
-const REFUSALS: ReadonlySet<ErrorCode> = new Set([
-  "not-confirmed",
-  "address-unavailable",
-  "node-given-up",
-  "node-replaced",
-]);
 
 type Lease = { readonly session: Session; readonly seconds: number };
 type Current = { readonly joined: Joined; readonly beat: Heartbeat; readonly end: () => void };
@@ -186,7 +179,7 @@ export class MemberReconciler {
     try {
       member = await join(central, session, newcomer);
     } catch (thrown) {
-      if (thrown instanceof BrokerError && REFUSALS.has(thrown.code)) return thrown;
+      if (thrown instanceof BrokerError && isRefusal(thrown)) return thrown;
       throw thrown;
     }
     if (own.record?.epoch === member.epoch) await options.selfFence.drain(own.isDrained);

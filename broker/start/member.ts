@@ -15,6 +15,7 @@ import { isOfPool, poolSize } from "#core/space/pool.ts";
 import { furtherPrefixes, hostedAddresses, isInService } from "#core/holdings/holdings.ts";
 import { isServed } from "#core/ledger/static-hosts.ts";
 import { problemOf } from "#core/problems/table.ts";
+import { isRefusal } from "#cluster/admission-error.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import { openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
@@ -118,6 +119,7 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
   });
   const promised = await readPromises(memberFile);
   let { conflict } = promised;
+  let isRefused = false;
   const disputed = promised.disputed?.flatMap((block) => parsePrefix(block) ?? []) ?? [];
   if (conflict !== undefined) health.warn(CONFLICT, `${stopped(disputed)}: ${conflict}`);
   const joined: Membership["joined"] = () => membership.joined();
@@ -188,9 +190,12 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
       for (const task of moving.tasks) task.touch();
     },
     trouble(error) {
+      isRefused = error !== undefined && isRefusal(error);
       if (error === undefined) return health.clear(ABOUT);
-      health.warn(ABOUT, `not a member of the cluster: ${inWords(error)}`);
-      telemetry.log.warn(`not a member of the cluster: ${inWords(error)}`);
+      const text = `${NO_MEMBER}: ${inWords(error)}`;
+      const refusal = { why: `${NO_MEMBER}: ${error.message}`, hint: error.hint };
+      health.warn(ABOUT, isRefused ? problemOf("cluster/refused", refusal) : text);
+      telemetry.log.warn(text);
     },
   });
   services.onCommit((changes) => {
@@ -213,6 +218,7 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
         store: shownAddress(address),
         member: "epoch" in standing,
         ...standing,
+        ...((isRefused || health.isReplaced) && { refused: true }),
         ...(closed === undefined ? {} : { closed }),
         lag: Math.round(mirror.lag / SECOND),
         unsynced: mirror.unsynced,
@@ -252,3 +258,4 @@ const CONFLICT = "cluster-conflict";
 const SPACE = "store-space";
 const SPACE_UNKNOWN = "store-usage-unknown";
 const ABOUT = "cluster";
+const NO_MEMBER = "not a member of the cluster";

@@ -1,21 +1,18 @@
 // What doctor checks of the node's part in its cluster.
 
 import type { DoctorConfig, MachineFacts } from "./machine-facts.ts";
-import { type Finding, findingOf, ok, skipped } from "#core/problems/finding.ts";
-
-type ClusterFacts = Pick<MachineFacts, "cluster" | "brokerState" | "brokerProblems">;
+import { type Finding, findingOf, ok } from "#core/problems/finding.ts";
 
 /** A node that is no member serves all the same. The running broker goes by the store that it was started with. */
 export function checkCluster(
-  { cluster, brokerState, brokerProblems }: ClusterFacts,
+  { cluster, brokerState }: Pick<MachineFacts, "cluster" | "brokerState">,
   { store }: Pick<DoctorConfig, "store">,
 ): readonly Finding[] {
   const check = "cluster";
   if (cluster?.member === true)
     return [ok(check, `is a member, epoch ${cluster.epoch ?? "unknown"}`)];
-  // Only a machine that has lost its subnet reports this code as a problem, and it never registers again.
-  if (brokerProblems.some(({ code, severity }) => code === "node-closed" && severity === "problem"))
-    return [skipped(check, "this machine has lost its subnet")];
+  // The broker's own problem names the refusal and its remedy.
+  if (cluster?.refused === true) return [];
   if (cluster !== undefined) {
     const effect =
       cluster.closed === undefined

@@ -7,6 +7,7 @@ const STORE_CHECK = "cocoon-net store check";
 
 export const CLUSTER_PROBLEMS = {
   cluster: { what: "The cluster does not see this node's leases", run: STORE_CHECK },
+  "cluster/refused": { what: "The cluster refuses this node", advice: "{hint}" },
   "cluster-conflict": {
     what: "Another node has this node's addresses",
     advice: "the broker checks this again when it reaches the store",

@@ -84,6 +84,13 @@ scenarios({
     await expect.poll(async () => (await spare.tryCocoonNet(...ADOPT)).code).toBe(0);
     await old.broker.start();
     await expect.poll(() => old.broker.logs()).toContain("forgotten or replaced");
+    const { problems } = await jsonOf(old, "status");
+    expect(problems).toMatchObject([
+      { code: "cluster", next: expect.stringContaining("teardown") },
+    ]);
+    const doctor = await old.tryCocoonNet("doctor", "--no-cloud");
+    expect(doctor.stdout).toContain("cocoon-net teardown");
+    expect(doctor.stdout).not.toMatch(/store check|registers by itself/);
     await old.broker.stop();
     await old.plug("down");
     const removed = await old.tryCocoonNet("teardown");
