@@ -48,7 +48,7 @@ async function search(central: CentralStore, subject: string): Promise<FoundName
   const [entry] = await central.store.get([reservedKey(central.keys, subject)]);
   const reserved = readReserved(entry?.value ?? "")?.ip;
   if (reserved !== undefined && !ips.includes(reserved)) ips.unshift(reserved);
-  if (ips.length === 0) ips.push(...(await findReserved(central, subject)).map(({ ip }) => ip));
+  for (const { ip } of await findReserved(central, subject)) if (!ips.includes(ip)) ips.push(ip);
   const blocks = (await readBlocks(central.store, central.keys))
     .filter(({ node }) => node === subject)
     .map(({ prefix }) => formatPrefix(prefix));

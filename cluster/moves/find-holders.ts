@@ -40,6 +40,9 @@ export async function findAddresses(
     if ([own, mac, vmID, attached?.containerId, vm?.reservation?.name].includes(name))
       found.set(ip, { ip, node: from.node });
   }
+  // A static host outside the pool never moves.
+  for (const { ip, node, outsidePool } of await findReserved(central, name))
+    if (!outsidePool && !found.has(ip)) found.set(ip, { ip, node });
   const reserved = readReserved((await store.get([reservedKey(keys, name)]))[0]?.value ?? "");
   // The VM may have got an ordinary address on a node to which its own could not be fetched.
   const home = reserved && found.get(reserved.ip)?.node;
@@ -50,5 +53,5 @@ export async function findAddresses(
     const { mac, sticky, vmID, attached } = move.lease ?? {};
     if (isKept(sticky) || [mac, vmID, attached?.containerId].includes(name)) found.set(ip, { ip });
   }
-  return found.size > 0 ? [...found.values()] : findReserved(central, name);
+  return [...found.values()];
 }

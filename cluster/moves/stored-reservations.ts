@@ -1,7 +1,9 @@
 // Finds the reservations of stopped VMs. They have no lease, so the store has them only in the nodes' set-up copies.
 
 import { type Ip, parseMac } from "#core/address/address.ts";
-import type { Member } from "#core/cluster/move.ts";
+import { BlockIndex } from "#core/cluster/block-index.ts";
+import { type Member, isSame } from "#core/cluster/move.ts";
+import { carriedWith } from "#core/decide/carried-vm.ts";
 import { reservationsOfVm } from "#core/decide/vm-record.ts";
 import { Ledger } from "#core/ledger/ledger.ts";
 import { type Reservation, describeHolder } from "#core/ledger/reservations.ts";
@@ -11,18 +13,25 @@ import { inheritedRecords } from "#cluster/takeover/inherited-leases.ts";
 import { readSetup } from "#cluster/takeover/stored-setup.ts";
 import { type Orphan, readOrphan, readOrphans } from "./orphans.ts";
 
+export interface StoredReservation extends Pick<Reservation, "ip" | "outsidePool"> {
+  readonly node: string;
+}
+
 /** `word`: a VM's name or MAC. This reads the copy of every node. */
 export async function findReserved(
   central: CentralStore,
   word: string,
-): Promise<readonly { readonly ip: Ip; readonly node: string }[]> {
-  const found = [...(await readOrphans(central))]
+): Promise<readonly StoredReservation[]> {
+  const found: StoredReservation[] = [...(await readOrphans(central))]
     .filter(([, orphan]) => namesOfOrphan(orphan).includes(word))
     .map(([ip, { from }]) => ({ ip, node: from.node }));
   const blocks = await readBlocks(central.store, central.keys);
+  const index = new BlockIndex(blocks);
   for (const owner of new Map(blocks.map((one) => [`${one.node}@${one.epoch}`, one])).values())
-    for (const { ip } of reservationsOf(await readRecords(central, owner), word))
-      found.push({ ip, node: owner.node });
+    for (const reservation of reservationsOf(await readRecords(central, owner), word))
+      // A copy may still list an address that has just moved away.
+      if (index.around(reservation.ip).some((block) => isSame(block, owner)))
+        found.push({ ...reservation, node: owner.node });
   return found;
 }
 
@@ -33,10 +42,12 @@ export async function reservedHolder(
   owner: Member | undefined,
 ): Promise<string | undefined> {
   const [entry] = await central.store.get([central.keys.orphans(ip)]);
-  const holder =
-    readOrphan(entry?.value)?.vm?.reservation ??
-    (owner && (await readRecords(central, owner)).reservations.at(ip)?.holder);
-  return holder && describeHolder(holder);
+  const vm =
+    readOrphan(entry?.value)?.vm ??
+    (owner && carriedWith(await readRecords(central, owner), ip, undefined));
+  if (vm?.reservation === undefined) return undefined;
+  const holder = describeHolder(vm.reservation);
+  return vm.reservation.kind === "mac" && vm.record ? `VM ${vm.record.name}, ${holder}` : holder;
 }
 
 async function readRecords(central: CentralStore, { node, epoch }: Member): Promise<Ledger> {

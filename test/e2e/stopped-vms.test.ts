@@ -39,3 +39,30 @@ test.each(oneOf(Object.keys(centralServers)))("%s: why and move find it", async 
   for (const [index, ip] of [...db, web, unnamed, late].entries())
     expect(await vms.boot(mac(index + 1))).toBe(ip);
 });
+
+test("move takes all of a VM's addresses, and refuses a name that two nodes have", async () => {
+  await using cluster = await localCluster("etcd", [[], [], []]);
+  const [one, two] = [cluster.nodes[0]!, cluster.nodes[1]!];
+  await using old = openVms(one);
+  await using next = openVms(two);
+  await run(one, `vm set db --mac ${mac(1)},${mac(2)}`);
+  await run(one, `vm set web --mac ${mac(3)},${mac(4)}`);
+  await run(one, `vm set twin --mac ${mac(5)}`);
+  const ips = [
+    await old.boot(mac(1)),
+    await run(one, `reserve --mac ${mac(2)}`),
+    await run(one, "reserve --vm web --cluster"),
+    await run(one, `reserve --mac ${mac(4)}`),
+  ];
+  old.unplug(mac(1));
+  const twins = [await old.boot(mac(5)), await run(two, `reserve --vm twin --mac ${mac(6)}`)];
+  const addresses = async () =>
+    (await run(two, "why --cluster twin")).match(/(?<=^address +)\S+/gm);
+  await expect.poll(addresses, { timeout: 30_000 }).toEqual(twins);
+  expect(await run(two, `why --cluster ${twins[1]}`)).toContain(`VM twin, MAC ${mac(6)}`);
+  for (const to of ["node-2", "node-3"])
+    expect((await two.tryCocoonNet("move", "twin", "--to", to)).stderr).toContain("several nodes");
+
+  for (const name of ["db", "web"]) await run(two, `move ${name} --to node-2`);
+  for (const [index, ip] of ips.entries()) expect(await next.boot(mac(index + 1))).toBe(ip);
+});
