@@ -26,8 +26,11 @@ export const noCluster = (keys: Keys): BrokerError =>
 
 export function admissionError(
   refused: Refusal,
-  { node, subnet }: Pick<Applicant, "node" | "subnet">,
+  { node, subnet, serves = false }: Pick<Applicant, "node" | "subnet" | "serves">,
 ): BrokerError {
+  // A machine that serves has a pool, so it can neither take a node over nor be given a subnet.
+  const takeOver = serves ? "" : ` or cocoon-net takeover ${node}`;
+  const change = serves ? SET_UP_ANEW : "choose another subnet, or leave it out to be given one";
   switch (refused.refused) {
     case "alive":
       return new BrokerError(
@@ -42,7 +45,7 @@ export function admissionError(
         "not-confirmed",
         `the name ${node} belongs to another machine, which may only be restarting`,
         {
-          hint: `give this machine its own --node-name. If the other one is gone, run cocoon-net node forget ${node} or cocoon-net takeover ${node}, or wait for the threshold giveUp`,
+          hint: `give this machine its own --node-name. If the other one is gone, run cocoon-net node forget ${node}${takeOver}, or wait for the threshold giveUp`,
         },
       );
     case "given-up":
@@ -66,7 +69,7 @@ export function admissionError(
         "address-unavailable",
         `${own} overlaps ${formatPrefix(block.prefix)} of node ${block.node} (epoch ${block.epoch})`,
         {
-          hint: `choose another subnet, or leave it out to be given one. If that machine is gone: cocoon-net node forget ${block.node}@${block.epoch}`,
+          hint: `${change}. If that machine is gone: cocoon-net node forget ${block.node}@${block.epoch}`,
         },
       );
     }

@@ -1,6 +1,6 @@
 // Two machines that hold the same addresses. The one that the store does not name files a dispute, so that the other one stops too.
 
-import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
+import { type Prefix, containsPrefix, formatPrefix, overlaps } from "#core/address/prefix.ts";
 import { type Block, rivalsOf } from "#core/cluster/membership.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
@@ -8,7 +8,7 @@ import { readDispute, readNode, readSession } from "#cluster/records.ts";
 import { readBlocks } from "#cluster/registration.ts";
 import { settle } from "#cluster/settle.ts";
 import type { Session } from "#cluster/store.ts";
-import { valueIn } from "./own-keys.ts";
+import { type OwnKeys, valueIn } from "./own-keys.ts";
 
 /** Read at one look. One is enough to stop, and clones withdraw theirs once they are answered. */
 const MAX_DISPUTES = 64;
@@ -105,6 +105,21 @@ export async function readDisputes(
 export function disputedPart({ held }: Claimant, others: readonly Block[]): readonly Prefix[] {
   const blocks = held.filter((block) => rivalsOf(others, [block]).length > 0);
   return blocks.length < held.length && others.length < MAX_DISPUTES ? blocks : [];
+}
+
+/** A node whose name is refused cannot record its subnet. If the cluster may choose that subnet, the node must stop allocating. */
+export function unprotectedError(
+  { code, hint }: BrokerError,
+  { blocks: [subnet], config }: OwnKeys,
+): BrokerError | undefined {
+  if (code !== "not-confirmed" || subnet === undefined || subnet.owner !== undefined)
+    return undefined;
+  const { prefix } = subnet;
+  const mayBeChosen =
+    config?.parents.some((range) => overlaps(range, prefix)) === true &&
+    !config.reserved.some((range) => containsPrefix(range, prefix));
+  const why = `another machine has this node's name, so the cluster may assign ${formatPrefix(prefix)} to a new node`;
+  return mayBeChosen ? new BrokerError(code, why, { hint }) : undefined;
 }
 
 export const overlapError = ({ prefix, node }: Block): BrokerError =>

@@ -27,6 +27,7 @@ import {
   findRivals,
   overlapError,
   readDisputes,
+  unprotectedError,
 } from "./disputes.ts";
 import { type Heartbeat, heartbeat, withClones } from "./heartbeat.ts";
 import type { Joined } from "./joined.ts";
@@ -127,7 +128,7 @@ export class MemberReconciler {
     trouble(refusal);
     if (refusal === undefined) return 0;
     if (current !== undefined) await this.leave();
-    if (own.hasCluster) await this.#refused(central, refusal);
+    if (own.hasCluster) await this.#refused(central, refusal, own);
     const isFiled =
       !this.#memberOn && this.#filed.includes(central.keys.disputes(node, this.#broker));
     return (
@@ -229,12 +230,13 @@ export class MemberReconciler {
     return clones;
   }
 
-  async #refused(central: CentralStore, error: BrokerError): Promise<void> {
+  async #refused(central: CentralStore, error: BrokerError, own: OwnKeys): Promise<void> {
     const options = this.#options;
     if (error.code === "node-given-up") return options.selfFence.givenUp(error.message);
     if (error.code !== "node-replaced") {
       const claimant = this.#claimant((await readMember(options.memberFile))?.instance ?? "");
-      return this.#dispute(central, claimant, await findRivals(central, claimant, claimant.held));
+      const rivals = await findRivals(central, claimant, claimant.held);
+      return this.#dispute(central, claimant, rivals, [], unprotectedError(error, own));
     }
     await keepEnd(options.memberFile, error.message);
     if (!(await options.replaced(error, await isSetAside(central, options)))) return this.leave();
@@ -242,23 +244,24 @@ export class MemberReconciler {
     throw error;
   }
 
-  /** `claimed`: the blocks of this member that other nodes dispute. */
+  /** `claimed`: the blocks of this member that other nodes dispute. `unprotected` stops the whole node. */
   async #dispute(
     central: CentralStore,
     claimant: Claimant,
     rivals: readonly Rival[],
-    claimed: readonly Block[] = [],
+    claimed: readonly Block[],
+    unprotected?: BrokerError,
   ): Promise<void> {
     const options = this.#options;
     const opposed = rivals.filter(({ isTwin }) => !isTwin || options.machine !== "original");
     const living = opposed.find(({ isAlive }) => isAlive);
     const other = living ?? claimed[0];
-    const error = living?.isTwin === true ? twinError(options) : other && overlapError(other);
+    const ofNode = living?.isTwin === true ? twinError(options) : unprotected;
+    const error = ofNode ?? (other && overlapError(other));
     this.#rivals = rivals;
     // An owner that falls silent may still serve. Its conflict ends only with the overlap.
     if (error !== undefined || opposed.length === 0) {
-      const blocks =
-        living?.isTwin === true ? [] : disputedPart(claimant, [...opposed, ...claimed]);
+      const blocks = ofNode !== undefined ? [] : disputedPart(claimant, [...opposed, ...claimed]);
       options.conflict?.(error, blocks);
       const code = living?.isTwin === true ? "old-session" : "conflict";
       await options.selfFence.conflict(error && { code, why: error.message }, blocks);
