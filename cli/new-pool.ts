@@ -61,7 +61,11 @@ export async function freeInCluster(
 export function subnetInCluster(
   { subnet, nodeName }: PoolFile,
   member: MemberFile | undefined,
+  isClone: boolean,
 ): string {
+  if (isClone)
+    return `this machine is a clone, so ${subnet} stays with the original ${nodeName}; to join as a new node, run init or adopt with a new --node-name`;
+  if (member?.epoch === 0) return "this machine never joined the cluster, so nothing changes there";
   if (member?.over !== undefined)
     return `${subnet} is no longer this machine's in the cluster; to join again, run init or adopt, with a new --node-name if another machine is ${nodeName} now`;
   if (member?.ended !== undefined)

@@ -18,6 +18,7 @@ import {
   SEEN_MOVES_FILE,
   readMember,
 } from "#state/member-file.ts";
+import { cloneProof, readMachine, readMachineUuid } from "#state/machine-file.ts";
 import { NODE_RECORD_FILE } from "#state/node-record.ts";
 import { type PoolFile, readPoolFile, writePoolFile } from "#state/pool-file.ts";
 import { findTeardown } from "#provision/teardown.ts";
@@ -84,7 +85,10 @@ export function teardownCommand(context: Context): Command {
       changes && forced === undefined ? lockBroker(config, keepLeases === true) : undefined;
     const pool = await readPoolFile(config.poolFile);
     if (keepLeases === true) return await handOver(context, command, config, pool);
-    const member = await readMember(join(config.stateDir, MEMBER_FILE));
+    const memberFile = join(config.stateDir, MEMBER_FILE);
+    const member = await readMember(memberFile);
+    const machine = await readMachine(memberFile, member?.instance ?? "");
+    const isClone = cloneProof(machine, await readMachineUuid()) !== undefined;
     const request = {
       platform: config.platform,
       nodeName: config.nodeName,
@@ -116,7 +120,9 @@ export function teardownCommand(context: Context): Command {
       ...(cloud?.plan.warnings ?? []),
       ...shown(holders),
       ...(awaitsRelease ? [`${config.brokerLockPath} stays: ${STAYS}`] : []),
-      ...(config.store === undefined || pool === undefined ? [] : [subnetInCluster(pool, member)]),
+      ...(config.store === undefined || pool === undefined
+        ? []
+        : [subnetInCluster(pool, member, isClone)]),
     ];
     const isEmpty =
       warnings.length === 0 &&
@@ -140,8 +146,8 @@ export function teardownCommand(context: Context): Command {
     if (pool !== undefined)
       await context.terminal.progress("removing the node's set-up", () => removeNode(config, pool));
     await cloud?.run(reportTo(context.terminal));
-    // A machine whose epoch has ended can free nothing in the store.
-    const isMember = config.store !== undefined && member?.ended === undefined;
+    // A clone, or a machine whose epoch has ended, can free nothing in the store.
+    const isMember = config.store !== undefined && member?.ended === undefined && !isClone;
     if (isMember && pool !== undefined && pool.blocks.length > 0)
       await freeInCluster(context, config, pool);
     await removeConflists(context, config, ours);

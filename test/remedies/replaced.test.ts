@@ -1,9 +1,10 @@
 // A machine that comes back after the cluster gave its subnet away: one problem, and a remedy that spares its replacement.
 
+import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "vitest";
-import { joinSite } from "#test/demo/site.ts";
-import { startBroker } from "#test/kit/broker-process.ts";
+import { type SiteNode, joinSite } from "#test/demo/site.ts";
+import { COCOON_NET, startBroker } from "#test/kit/broker-process.ts";
 import { client } from "#test/kit/client-packet.ts";
 import { openVms } from "#test/kit/guest-wire.ts";
 import { type LocalNode, localCluster } from "#test/kit/local-cluster.ts";
@@ -11,7 +12,7 @@ import { namespaces } from "#test/kit/namespaces.ts";
 import { followRemedy } from "#test/kit/remedies.ts";
 import { scenarios } from "./stage.ts";
 
-const jsonOf = async (node: LocalNode, line: string) =>
+const jsonOf = async (node: SiteNode, line: string) =>
   JSON.parse((await node.tryCocoonNet(...line.split(" "), "-o", "json")).stdout);
 
 async function comeBackAndTearDown(node: LocalNode) {
@@ -56,6 +57,42 @@ async function takenOver(name: string, undo: AsyncDisposableStack) {
 const ADOPT = ["adopt", "--platform", "local", "--manage-iptables"];
 
 scenarios({
+  async "a machine with a member's name allocates nothing from a block that the cluster may assign"() {
+    await using undo = new AsyncDisposableStack();
+    const { one, spare } = await withSpare("node-1", undo);
+    const { pool } = await jsonOf(spare, "adopt --platform local --node-name node-3 --dry-run");
+    const alone = { env: { ...spare.env, COCOON_NET_STORE: "" } };
+    await spare.namespace.exec([COCOON_NET, ...ADOPT, "--subnet", pool.subnet], alone);
+    const broker = undo.use(await startBroker(spare));
+    await expect.poll(() => broker.logs()).toContain("not a member");
+    const closed = async () => (await jsonOf(spare, "status")).cluster.closed;
+    await expect.poll(closed, { timeout: 30_000 }).toContain(`may assign ${pool.subnet}`);
+    expect((await spare.tryCocoonNet("doctor", "--no-cloud")).code).toBe(7);
+    expect(await spare.cocoonNet("teardown", "--dry-run")).not.toContain("node forget");
+
+    await broker.stop();
+    Object.assign(spare.env, { COCOON_NET_NODE_NAME: "node-3" });
+    await spare.cocoonNet("adopt", "--platform", "local", "--yes");
+    await broker.start();
+    await expect.poll(async () => (await jsonOf(spare, "status")).problems).toEqual([]);
+    await using vms = openVms(spare);
+    const ip = await vms.boot(client(1));
+    expect((await jsonOf(one, `why --cluster ${ip}`)).blocks).toMatchObject([{ node: "node-3" }]);
+  },
+
+  async "teardown on a clone frees no block of its stopped original"() {
+    await using undo = new AsyncDisposableStack();
+    const { one, old, spare } = await withSpare("node-2", undo);
+    const blocks = async () => (await jsonOf(one, "nodes"))[1].subnets;
+    await cp(old.paths.state, spare.paths.state, { recursive: true });
+    await using broker = spare.startCocoonNet("daemon");
+    await expect.poll(() => broker.stdout() + broker.stderr()).toContain("is a clone");
+    await broker.stop();
+    const plan = await spare.cocoonNet("teardown");
+    expect(await blocks()).toHaveLength(2);
+    expect(plan).not.toContain("node forget");
+  },
+
   async "the replacement has the node's name"() {
     await using undo = new AsyncDisposableStack();
     const { old, replacement } = await takenOver("node-2", undo);
