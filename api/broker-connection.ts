@@ -4,6 +4,7 @@ import type { IncomingMessage } from "node:http";
 import { BrokerError, asError } from "#core/errors.ts";
 import { remedyOf } from "#core/problems/table.ts";
 import { sendRequest } from "#io/http.ts";
+import { peerTimeout } from "#io/wait.ts";
 
 /** How long the broker may take for its health check, which precedes every request. */
 const ALIVE_LIMIT_MS = 2_000;
@@ -35,8 +36,17 @@ export async function open(
   path: string,
   options: RequestOptions = {},
 ): Promise<IncomingMessage> {
-  (await send(socketPath, "GET", "/healthz", { patience: ALIVE_LIMIT_MS })).resume();
+  await checkHealth(socketPath);
   return send(socketPath, method, path, options);
+}
+
+async function checkHealth(socketPath: string): Promise<void> {
+  using limit = peerTimeout(ALIVE_LIMIT_MS);
+  try {
+    (await send(socketPath, "GET", "/healthz", { signal: limit.signal })).resume();
+  } catch (thrown) {
+    throw limit.signal.aborted ? new BrokerHangs(socketPath, ALIVE_LIMIT_MS) : thrown;
+  }
 }
 
 function send(

@@ -5,6 +5,7 @@ import { connect } from "node:net";
 import { setTimeout } from "node:timers/promises";
 import { BrokerError, asError } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
+import { peerTimeout } from "#io/wait.ts";
 import type { CentralStore } from "./central-store.ts";
 
 /** A store that answers does so sooner: only behind this time is it asked for connections of their own. */
@@ -61,11 +62,11 @@ async function absence(servers: readonly string[], signal: AbortSignal): Promise
 async function reach(server: string, signal: AbortSignal): Promise<void> {
   const [, host = "", port = ""] = /^\[?(.*?)\]?:(\d+)$/.exec(server) ?? [];
   const socket = connect({ host, port: Number(port) });
-  const limit = AbortSignal.timeout(CONNECT_LIMIT);
+  using limit = peerTimeout(CONNECT_LIMIT);
   try {
-    await once(socket, "connect", { signal: AbortSignal.any([signal, limit]) });
+    await once(socket, "connect", { signal: AbortSignal.any([signal, limit.signal]) });
   } catch (thrown) {
-    if (limit.aborted) throw new Error(`no connection within ${CONNECT_LIMIT} ms`);
+    if (limit.signal.aborted) throw new Error(`no connection within ${CONNECT_LIMIT} ms`);
     // A name with several addresses fails with a list of errors, which says nothing itself.
     throw thrown instanceof AggregateError ? thrown.errors[0] : thrown;
   } finally {

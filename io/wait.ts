@@ -1,4 +1,4 @@
-// Waits that leave no timer behind: a pause that a signal ends, and a time limit for other work.
+// Waits that leave no timer behind: a pause that a signal ends, and time limits for other work.
 
 /** Waits that long or until the signal aborts; never rejects. */
 export function pause(milliseconds: number, signal: AbortSignal): Promise<void> {
@@ -27,4 +27,20 @@ export async function within<Result, Late>(
   } finally {
     clearTimeout(timer);
   }
+}
+
+const TICK = 100;
+
+/**
+ * A time limit for a peer's answer. A period in which this process is blocked counts as one tick. A plain timer would then
+ * fire before the process has read an answer that came in time.
+ */
+export function peerTimeout(milliseconds: number): Disposable & { readonly signal: AbortSignal } {
+  const limit = new AbortController();
+  let left = milliseconds;
+  const timer = setInterval(() => {
+    left -= TICK;
+    if (left <= 0) limit.abort();
+  }, TICK);
+  return { signal: limit.signal, [Symbol.dispose]: () => clearInterval(timer) };
 }

@@ -93,12 +93,15 @@ export async function gatherFacts(
   client: ApiClient,
   now: number,
 ): Promise<MachineFacts> {
-  const [plugins, networks, state, readiness, brokerFacts, pool, listeners] = await Promise.all([
+  // On a slow machine, the other probes could keep the broker from answering its health check in time.
+  const [readiness, brokerFacts] = await Promise.all([
+    readinessOf(client, config.socket),
+    factsOfBroker(client),
+  ]);
+  const [plugins, networks, state, pool, listeners] = await Promise.all([
     probeAll(config.cniBinDir),
     containerConfFolder(config).then(listNetworks),
     stateFolderOf(config.stateDir),
-    readinessOf(client, config.socket),
-    factsOfBroker(client),
     poolOf(config.poolFile),
     dhcpListeners(),
   ]);
