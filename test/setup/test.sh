@@ -15,8 +15,8 @@ if [ "${1:-}" = --job ]; then
   set -- test/setup/own-network.sh vitest run --no-cache --fsModuleCachePath "node_modules/.vitest-cache/$name" "$@"
   case $name in unit*) ;; *) set -- test/setup/lane.sh "$@" ;; esac
   # An emulated machine and a kubelet have deadlines of their own, which a starved process misses. A starved broker becomes
-  # idle late.
-  case $name in long-emulated | kubernetes | long-idle-broker) set -- nice -n -10 "$@" ;; esac
+  # idle late, and cannot keep up with the fuzzer's fixed packet rate.
+  case $name in long-emulated | kubernetes | long-idle-broker | long-fuzz) set -- nice -n -10 "$@" ;; esac
   began=$(date +%s)
   echo "started: $name"
   "$@" >"$results/$name.log" 2>&1 || touch "$results/failed"
