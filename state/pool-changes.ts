@@ -1,6 +1,8 @@
 // What differs between two states of pool.json, value by value, as people are shown it.
 
+import { isClosed } from "#core/holdings/holdings.ts";
 import { type PoolFile, listedAddresses } from "./pool-file.ts";
+import { stateOf } from "./pool-holdings.ts";
 
 export interface PoolChange {
   /** The key of pool.json. */
@@ -59,8 +61,11 @@ function changeOfBlocks(before: PoolFile | undefined, after: PoolFile): readonly
 
 const blocksInWords = (blocks: PoolFile["blocks"] = []): string =>
   blocks
-    .filter(({ ips }) => ips?.length !== 0)
-    .map(({ subnet, ips }) => (ips === undefined ? subnet : `${ips.join(" ")} of ${subnet}`))
+    .map((block) => ({ ...block, state: stateOf(block) }))
+    .filter((block) => !isClosed(block))
+    .map(({ subnet, state, ips = [] }) =>
+      state === "hosted" ? `${ips.join(" ")} of ${subnet}` : subnet,
+    )
     .join(", ") || "none";
 
 const countInWords = (ips: readonly unknown[] | undefined): string =>

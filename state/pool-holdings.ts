@@ -78,7 +78,7 @@ function decode(entry: PoolBlock): HeldBlock {
   return { subnet: subnetOf(entry), gateway, ips, state: stateOf(entry), isKept: kept === true };
 }
 
-function stateOf({ ips, draining }: PoolBlock): BlockState {
+export function stateOf({ ips, draining }: PoolBlock): BlockState {
   if (ips === undefined) return draining === true ? "draining" : "open";
   if (ips.length > 0) return "hosted";
   return draining === true ? "drained" : "closed";

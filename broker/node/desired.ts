@@ -11,8 +11,13 @@ import {
   parseMac,
 } from "#core/address/address.ts";
 import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
-import type { NodeBlock } from "#core/space/pool.ts";
-import { type BridgeBlocks, blocksOf, lentSubnets, sharedSubnets } from "./bridge-blocks.ts";
+import {
+  type BridgeBlock,
+  type BridgeBlocks,
+  blocksOf,
+  lentSubnets,
+  sharedSubnets,
+} from "./bridge-blocks.ts";
 import { isGoRule } from "./go-rules.ts";
 import type { DesiredSysctl, NodeTable } from "./machine.ts";
 import { destination, ofFamily, postroutingRules } from "./nat-rules.ts";
@@ -107,9 +112,9 @@ export function desiredNode(network: NodeNetwork): DesiredNode {
 }
 
 /** A shared subnet must not be routed to the bridge as a whole. */
-export const gatewayIn = ({ subnet, gateway, ips }: NodeBlock) => ({
+export const gatewayIn = ({ subnet, gateway, isShared }: BridgeBlock) => ({
   ip: gateway,
-  length: ips === undefined ? subnet.length : familyBits(subnet.family),
+  length: isShared ? familyBits(subnet.family) : subnet.length,
 });
 
 /** A fixed, locally administered MAC: without one a bridge takes a port's and guests lose their gateway. */
@@ -277,6 +282,6 @@ export const isWildcard = (nic: string): boolean => nic.endsWith("+");
 export const internalRanges = (network: NodeNetwork): readonly Prefix[] =>
   network.dropInternalAccess
     ? blocksOf(network)
-        .flatMap(({ subnet, ips }) => (ips === undefined ? [subnet] : coverOf(ips)))
+        .flatMap(({ subnet, isShared, ips = [] }) => (isShared ? coverOf(ips) : [subnet]))
         .concat(network.sourceCidrs ?? [])
     : [];

@@ -16,8 +16,7 @@ import {
   twinPrefix,
 } from "#core/address/twin.ts";
 import { isCloud } from "#core/platforms.ts";
-import type { NodeBlock } from "#core/space/pool.ts";
-import { blocksOf } from "./bridge-blocks.ts";
+import { type BridgeBlock, blocksOf } from "./bridge-blocks.ts";
 import {
   type DesiredChain,
   type DesiredNode,
@@ -95,9 +94,10 @@ const asIpv6Removal = (chain: DesiredChain): DesiredChain => ({
 /** The network as IPv6 sees it. The lists of ranges keep both families, and the rules take their own. */
 function twinNetwork(network: NodeNetwork, prefix: Prefix): NodeNetwork {
   const { clusterCidrs = [], sourceCidrs = [], platform } = network;
-  const twinBlock = ({ subnet, gateway, ips }: NodeBlock) => ({
+  const twinBlock = ({ subnet, gateway, isShared, ips }: BridgeBlock): BridgeBlock => ({
     subnet: twinPrefix(prefix, subnet),
     gateway: twinOf(prefix, gateway),
+    isShared,
     ips: ips?.map((ip) => twinOf(prefix, ip)),
   });
   const isSharedByCluster = clusterCidrs.some(

@@ -54,7 +54,9 @@ export function returnsViaHome(network: Translation, { original, reply }: Flow):
     original.protocol !== TCP &&
     original.destination === reply.source &&
     // The address may be leased and not listed yet.
-    (network.blocks ?? []).some(({ ips, subnet }) => ips && containsIp(subnet, original.source)) &&
+    (network.blocks ?? []).some(
+      ({ isShared, subnet }) => isShared && containsIp(subnet, original.source),
+    ) &&
     !network.noMasqueradeCidrs.some((cidr) => containsIp(cidr, original.destination))
   );
 }

@@ -18,12 +18,14 @@ export function nodeNetworkOf(
   clusterCidrs: readonly Prefix[] = [],
 ): NodeNetwork {
   const [{ subnet, ips }, ...blocks] = blocksOf(file);
+  const isShared = provisioningOf(file)?.movable === true;
   return {
     bridge: config.bridge,
     gateway: file.gateway,
     subnet,
-    ips: provisioningOf(file)?.movable === true ? ips : undefined,
-    blocks,
+    isShared,
+    ips: isShared ? ips : undefined,
+    blocks: blocks.map((block) => ({ ...block, isShared: block.state === "hosted" })),
     away: isCloud(file.platform) ? [] : file.away,
     mtu,
     platform: file.platform,

@@ -28,7 +28,7 @@ export interface Holdings {
   readonly away: readonly Ip[];
 }
 
-export const isClosed = ({ state }: HeldBlock): boolean =>
+export const isClosed = ({ state }: Pick<HeldBlock, "state">): boolean =>
   state === "closed" || state === "drained";
 
 export const isBeingRemoved = ({ state }: HeldBlock): boolean =>

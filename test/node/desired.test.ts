@@ -87,13 +87,23 @@ it("Volcengine 9: rp_filter is off only where an interface has no address, and l
     "all=0",
     "eth1=0",
   ]);
-  const moved = { subnet: prefix("10.8.0.0/24"), gateway: ip("10.8.0.1"), ips: [ip("10.8.0.9")] };
+  const moved = {
+    subnet: prefix("10.8.0.0/24"),
+    gateway: ip("10.8.0.1"),
+    isShared: true,
+    ips: [ip("10.8.0.9")],
+  };
   expect(filters({ blocks: [moved] })).toEqual(["cni0=2", "eth0=2"]);
 });
 
 it("a further block has its gateway on the bridge; of a shared one only what is leased is routed there", () => {
   const whole = { subnet: prefix("10.7.0.0/28"), gateway: ip("10.7.0.1") };
-  const shared = { subnet: prefix("10.8.0.0/24"), gateway: ip("10.8.0.1"), ips: [ip("10.8.0.9")] };
+  const shared = {
+    subnet: prefix("10.8.0.0/24"),
+    gateway: ip("10.8.0.1"),
+    isShared: true,
+    ips: [ip("10.8.0.9")],
+  };
   const proxyArp = expect.objectContaining({ key: "net/ipv4/conf/cni0/proxy_arp", value: 1 });
   const one = desiredNode({ ...local, blocks: [whole] });
   expect(one.gateways).toEqual([

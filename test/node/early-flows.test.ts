@@ -11,7 +11,7 @@ const NETWORK = {
   bridge: "cni0",
   gateway: ip("10.94.2.1"),
   subnet: parsePrefix("10.94.2.0/24")!,
-  blocks: [{ gateway: ip("10.94.1.1"), subnet: parsePrefix("10.94.1.0/24")!, ips: [ip(MOVED)] }],
+  blocks: [{ gateway: ip("10.94.1.1"), subnet: parsePrefix("10.94.1.0/24")!, isShared: true }],
   secondaryNics: [],
   masquerade: true,
   noMasqueradeCidrs: [parsePrefix("10.94.0.0/16")!],
