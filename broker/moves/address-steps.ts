@@ -12,6 +12,7 @@ import {
 } from "#core/decide/hand-over.ts";
 import { isClaimed, reasonToKeep } from "#core/decide/keep-address.ts";
 import { putLease } from "#core/ledger/record.ts";
+import { isServed } from "#core/ledger/static-hosts.ts";
 import { isOfPool } from "#core/space/pool.ts";
 import { DAY, type Millis } from "#core/time.ts";
 import { formatPrefix } from "#core/address/prefix.ts";
@@ -61,6 +62,13 @@ export function addressSteps(options: AddressStepOptions) {
   /** Reads under the lock, and after the changes that wait. */
   const inPoolFile = async (ip: Ip, has: typeof hasAddress): Promise<boolean> =>
     has(holdingsOf(await owner.write((holdings) => holdings)), ip);
+
+  /** A static host counts too, so that a move to its own node does not add its address to the pool. */
+  const isHere = (ip: Ip): Promise<boolean> =>
+    inPoolFile(ip, (holdings) => {
+      const isStaticHost = !isOfPool(pool, ip) && isServed(ledger, pool, ip);
+      return hasAddress(holdings, ip) || (isStaticHost && !holdings.away.includes(ip));
+    });
 
   /** Only a claim depends on the block: an operator's word is enough without it. */
   async function handOver(ip: Ip, mac: Mac | undefined, needsBlock: boolean) {
@@ -207,5 +215,5 @@ export function addressSteps(options: AddressStepOptions) {
       await leasing.submit("RESERVE", (state) => decideDropReservations(state, gone));
   }
 
-  return { inPoolFile, drop, release, forgetVm, accept, dropReservations };
+  return { inPoolFile, isHere, drop, release, forgetVm, accept, dropReservations };
 }

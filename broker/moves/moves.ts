@@ -246,7 +246,7 @@ export function createMoves(options: MovesOptions): Moves {
         else await make(answer);
       } else if (isLeaving && move.refused !== "" && isLate(move)) await make([{ key: entry.key }]);
       // One that is in its node's subnet, and was in nobody's pool, comes home by this way too.
-      else if (isLeaving && isSame(move.to, own) && (await inPoolFile(ip, hasAddress)))
+      else if (isLeaving && isSame(move.to, own) && (await steps.isHere(ip)))
         await make([{ key: entry.key }]);
       else if (isLeaving && move.refused === "" && needsHolder(move)) {
         const [file] = await Promise.all([readPool(), targetOf(move)]);

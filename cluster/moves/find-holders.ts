@@ -22,6 +22,10 @@ export async function findAddresses(
 ): Promise<readonly HeldAddress[]> {
   const { store, keys } = central;
   const found = new Map<Ip, HeldAddress>();
+  const reservations = await findReserved(central, name);
+  // A node refuses to release a static host. That address comes first, so that no other address of the VM has moved by then.
+  for (const { ip, node, outsidePool } of reservations)
+    if (outsidePool) found.set(ip, { ip, node });
   // A pod's is followed by its network and interface.
   const isKept = (sticky = ""): boolean => sticky.split(" ")[0] === name;
   for await (const { entries } of pagesOf(store, keys.pool()))
@@ -40,9 +44,7 @@ export async function findAddresses(
     if ([own, mac, vmID, attached?.containerId, vm?.reservation?.name].includes(name))
       found.set(ip, { ip, node: from.node });
   }
-  // A static host outside the pool never moves.
-  for (const { ip, node, outsidePool } of await findReserved(central, name))
-    if (!outsidePool && !found.has(ip)) found.set(ip, { ip, node });
+  for (const { ip, node } of reservations) if (!found.has(ip)) found.set(ip, { ip, node });
   const reserved = readReserved((await store.get([reservedKey(keys, name)]))[0]?.value ?? "");
   // The VM may have got an ordinary address on a node to which its own could not be fetched.
   const home = reserved && found.get(reserved.ip)?.node;

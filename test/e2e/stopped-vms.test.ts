@@ -66,3 +66,27 @@ test("move takes all of a VM's addresses, and refuses a name that two nodes have
   for (const name of ["db", "web"]) await run(two, `move ${name} --to node-2`);
   for (const [index, ip] of ips.entries()) expect(await next.boot(mac(index + 1))).toBe(ip);
 });
+
+test("move refuses a VM with a static host, and leaves its other address too", async () => {
+  await using cluster = await localCluster("etcd", [[], []]);
+  const one = cluster.nodes[0]!;
+  await run(one, "adopt --platform local --pool-size 10 --yes");
+  const size = async () => JSON.parse(await run(one, "status -o json")).pools[0].size;
+  await expect.poll(size).toBe(10);
+  await run(one, `vm set db --mac ${mac(1)},${mac(2)}`);
+  const inPool = await run(one, "reserve --vm db");
+  const outside = await run(one, `reserve ${inPool.replace(/\d+$/, "200")} --mac ${mac(2)}`);
+  await expect.poll(() => run(one, "why --cluster db"), { timeout: 30_000 }).toContain(outside);
+
+  for (const word of ["db", mac(2)])
+    expect(await one.tryCocoonNet("move", word, "--to", "node-2")).toMatchObject({
+      code: 5,
+      stderr: expect.stringContaining(`node-1 keeps ${outside}`),
+    });
+  await run(one, "move db --to node-1");
+  await using vms = openVms(one);
+  expect([await vms.boot(mac(1)), await vms.boot(mac(2))]).toEqual([inPool, outside]);
+  await run(one, "move db --to node-1");
+  expect(await one.leaseOf(outside)).toMatchObject({ mac: mac(2), pool: "static" });
+  expect(await size()).toBe(10);
+});
