@@ -16,7 +16,8 @@ export const DOCTOR_PROBLEMS = {
   "broker/unfit": {
     ...NO_LEASE,
     why: "runs on {socket} but does not serve: {cause}",
-    advice: "remove the cause; the broker then recovers by itself",
+    advice:
+      "apply the remedy of the other finding that names this cause; if there is none, wait a moment",
   },
   "node set-up": {
     severity: "problem",

@@ -162,6 +162,9 @@ test.each(["another", "the same"])(
     const refused = await callNetwork(clone, "ADD", { id: "pod", namespace: net.pod });
     expect(refused.stdout).toContain(`is a clone of node node-1: the machine ${mac} has`);
     expect((await askSocket(clone.paths.socket, "GET", "/readyz")).status).toBe(503);
+    const { stdout } = await clone.tryCocoonNet("doctor");
+    expect(stdout).toContain("--node-name");
+    expect(stdout).not.toContain("by itself");
   },
 );
 
