@@ -7,7 +7,7 @@ export const settingsAnswer = z.object({
     z.object({
       key: z.string(),
       value: z.string(),
-      /** flag, variable, file, pool.json or default. */
+      /** flag, variable, file, pool.json, guards.json or default. */
       source: z.string(),
     }),
   ),

@@ -1,7 +1,7 @@
 // The daemon as a process: the phases of its start, its signals and its end.
 
 import { BrokerError, toBrokerError } from "#core/errors.ts";
-import { type Host, type Overrides, open, withGuardSettings } from "#broker/start/open.ts";
+import { type Host, type Overrides, open, reloadSettings } from "#broker/start/open.ts";
 import { recover } from "#broker/start/recover.ts";
 import { serve } from "#broker/start/serve.ts";
 import { setUp } from "#broker/start/set-up.ts";
@@ -26,8 +26,7 @@ export async function runDaemon(
   const stop = () => void (handOverDeparted?.().then(abort, abort) ?? abort());
   process.once("SIGTERM", stop).once("SIGINT", stop);
   const started = Promise.withResolvers<Host>();
-  const reload = ({ served }: Host) =>
-    served.reload(async () => withGuardSettings(await readConfig()));
+  const reload = ({ served }: Host) => reloadSettings(served, readConfig);
   process.on("SIGHUP", () => void started.promise.then(reload));
   // A step of the start that waits for others does not hold up the end: whatever was answered is on disk.
   signal.addEventListener("abort", leaveSoon, { once: true });

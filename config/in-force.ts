@@ -96,7 +96,7 @@ export function withSettings(pool: PoolFile, config: NodeConfig): PoolFile {
 export interface SettingInForce {
   readonly key: string;
   readonly value: string;
-  /** flag, variable, file, pool.json or default. */
+  /** flag, variable, file, pool.json, guards.json or default. */
   readonly source: string;
 }
 

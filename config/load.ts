@@ -15,7 +15,7 @@ import { type SettingName, type SettingValues, settings } from "./schema.ts";
 
 export const DEFAULT_CONFIG_FILE = "/etc/cocoon-net/config.yaml";
 
-export type Source = "flag" | "variable" | "file" | "default";
+export type Source = "flag" | "variable" | "file" | "guards.json" | "default";
 
 export interface Config extends SettingValues {
   /** `--node-name` or the host name. */

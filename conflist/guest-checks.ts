@@ -37,6 +37,14 @@ type GuardPath =
   | "guestMtuPath"
   | "hostsPath";
 
+/** The settings that guards.json remembers, with a new node's values. */
+export const NEW_NODE = {
+  guestIsolation: true,
+  guestMacCheck: true,
+  allowMetadata: false,
+  metadataAddress: undefined,
+} as const;
+
 const MAX_BYTES = 4_096;
 
 const isSet = z.pipe(
@@ -95,9 +103,8 @@ async function inherited({
 }: GuardConfig): Promise<GuardSettings> {
   const firstTakeover = !existsSync(ledgerPath) && !existsSync(nodeMemoryPath);
   const plugin = await readBridgePlugin(join(cniConfDir, guestNetwork.fileName));
-  const allowMetadata = firstTakeover ? false : undefined;
-  if (plugin === undefined)
-    return { guestIsolation: true, guestMacCheck: true, firstTakeover, allowMetadata };
+  const allowMetadata = firstTakeover ? NEW_NODE.allowMetadata : undefined;
+  if (plugin === undefined) return { ...NEW_NODE, firstTakeover, allowMetadata };
   const { portIsolation, macspoofchk } = plugin;
   // Earlier versions wrote `macspoofchk: true` or left it out. False is ours, and means that the broker does the check.
   const isFromGo = firstTakeover && macspoofchk !== false;

@@ -9,7 +9,7 @@ export function configReference(): string {
   const all = Object.values<Setting>(settings);
   return `# Settings
 
-The first source that has a setting wins: flag, environment variable, config file, what \`init\` or \`adopt\` recorded in pool.json, default. \`cocoon-net config show\` prints the result. The config file is named by
+The first source that has a setting wins: flag, environment variable, config file, what \`init\` or \`adopt\` recorded in pool.json, the guard settings in guards.json, default. \`cocoon-net config show\` prints the result. The config file is named by
 \`--config\` or \`COCOON_NET_CONFIG\`, or else is \`${DEFAULT_CONFIG_FILE}\`, which need not exist. Keys with a dot are nested.
 An empty variable counts as unset, except that it disables metrics-addr, control-socket and cocoon-socket. An unknown variable causes a warning. In flags and variables, commas separate the items of a list; flags may also be repeated.
 Other flags, such as \`--dry-run\` and \`--output\`, are in [cli.md](cli.md).

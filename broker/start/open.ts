@@ -7,7 +7,8 @@ import { capabilitiesOf } from "#core/platforms.ts";
 import type { Evidence, Inspection } from "#core/ports.ts";
 import type { Millis } from "#core/time.ts";
 import { webListenerOf } from "#config/web-settings.ts";
-import { type GuardSettings, chooseGuestChecks, storeGuestChecks } from "#conflist/guest-checks.ts";
+import { storeGuestChecks } from "#conflist/guest-checks.ts";
+import { type ResolvedConfig, resolveSettings } from "#conflist/resolve-settings.ts";
 import { sendDatagram } from "#service/datagram.ts";
 import { systemClock } from "#service/system-clock.ts";
 import { type Notifier, openNotifier } from "#service/systemd.ts";
@@ -19,7 +20,6 @@ import { replaceFile } from "#state/replace-file.ts";
 import { asError } from "#core/errors.ts";
 import { problemOf } from "#core/problems/table.ts";
 import { type Config, passedDescriptors } from "#config/load.ts";
-import { omitsDrops } from "#config/pool-overrides.ts";
 import { openLedger } from "#broker/stores/ledger-folder.ts";
 import { type Netlink, openNetlink } from "#broker/linux/netlink/netlink.ts";
 import { takeNamespaceLock } from "#broker/linux/namespace-lock.ts";
@@ -66,7 +66,7 @@ interface Adapters
 
 /** What every later phase works with. */
 export interface Host extends Omit<ServicesOptions, keyof Adapters>, Adapters {
-  readonly config: Config & GuardSettings;
+  readonly config: ResolvedConfig;
   readonly clock: SteadyClock;
   readonly addresses: ServedAddresses;
   readonly admission: Admission;
@@ -83,12 +83,8 @@ export interface Host extends Omit<ServicesOptions, keyof Adapters>, Adapters {
   readonly opened: AsyncDisposableStack;
 }
 
-export async function withGuardSettings(asked: Config): Promise<Config & GuardSettings> {
-  const guards = await chooseGuestChecks(asked);
-  // Once the settings block all that pool.json blocks, the upgrade has nothing left to keep.
-  const pool = guards.keepsPoolDrops && (await readServedPool(asked.poolFile));
-  return { ...asked, ...guards, keepsPoolDrops: (pool && omitsDrops(pool, asked)) || undefined };
-}
+export const reloadSettings = (served: Served, readConfig: () => Promise<Config>): Promise<void> =>
+  served.reload(async () => resolveSettings(await readConfig()));
 
 export async function open(
   asked: Config,
@@ -96,7 +92,7 @@ export async function open(
   signal: AbortSignal,
   opened: AsyncDisposableStack,
 ): Promise<Host> {
-  const config = await withGuardSettings(asked);
+  const config = await resolveSettings(asked);
   // Refuses an exposed page before anything is changed.
   webListenerOf(config);
   const clock = createSteadyClock(given);
@@ -151,7 +147,7 @@ export async function open(
 }
 
 /** A full disk must not stop the broker from starting. */
-export const storeGuards = (config: Config & GuardSettings, health: Health): Promise<void> =>
+export const storeGuards = (config: ResolvedConfig, health: Health): Promise<void> =>
   storeGuestChecks(config.guardsPath, config).catch((error: Error) =>
     health.warn(
       "guard settings",

@@ -13,8 +13,8 @@ import {
   settingsInForce,
 } from "#config/in-force.ts";
 import type { NodeConfig } from "#config/pool-overrides.ts";
-import { chooseGuestChecks } from "#conflist/guest-checks.ts";
-import { toBrokerError } from "#core/errors.ts";
+import { resolveSettings } from "#conflist/resolve-settings.ts";
+import { inWords, toBrokerError } from "#core/errors.ts";
 import { type PoolFile, readPoolFile } from "#state/pool-file.ts";
 
 interface Row extends SettingInForce {
@@ -42,12 +42,8 @@ export function configShowCommand(context: Context): Command {
         context.terminal.err(`warning: ${why}; these are the settings of the next start\n`);
         return [];
       });
-    const guards = await chooseGuestChecks(config).catch(() => undefined);
-    const settings = rowsOf(
-      { ...config, keepsPoolDrops: guards?.keepsPoolDrops },
-      await readPoolFile(config.poolFile),
-      running,
-    );
+    const pool = await readPoolFile(config.poolFile);
+    const settings = rowsOf(await resolveOrWarn(context, config), pool, running);
     await showAnswer(context, command, { file: config.configFile, settings }, (wide) =>
       formatTable(
         ["SETTING", "VALUE", "SOURCE", "NOTE"],
@@ -58,6 +54,13 @@ export function configShowCommand(context: Context): Command {
     );
   });
 }
+
+/** The other settings are still of use where guards.json cannot be read. */
+export const resolveOrWarn = ({ terminal }: Context, config: NodeConfig): Promise<NodeConfig> =>
+  resolveSettings(config).catch((thrown: unknown) => {
+    terminal.err(`warning: ${inWords(thrown)}\n`);
+    return config;
+  });
 
 function rowsOf(
   config: NodeConfig,

@@ -8,8 +8,7 @@ import { BrokerError, inWords, toBrokerError } from "#core/errors.ts";
 import type { Context } from "#cli/context.ts";
 import { idleSettings } from "#config/in-force.ts";
 import { overrideReports } from "#config/pool-overrides.ts";
-import { chooseGuestChecks } from "#conflist/guest-checks.ts";
-import { configShowCommand } from "./config-show.ts";
+import { configShowCommand, resolveOrWarn } from "./config-show.ts";
 import { outputOption, showAnswer } from "#cli/output.ts";
 
 export function configCommand(context: Context): Command {
@@ -46,11 +45,8 @@ export function configCommand(context: Context): Command {
     const idle = idleSettings(merged, pool);
     for (const { key, why, next } of idle)
       context.terminal.err(`warning: ${key} has no effect: ${why}\nnext: ${next}\n`);
-    const guards = pool && (await chooseGuestChecks(merged).catch(() => undefined));
     const differences =
-      pool === undefined
-        ? []
-        : overrideReports(pool, { ...merged, keepsPoolDrops: guards?.keepsPoolDrops });
+      pool === undefined ? [] : overrideReports(pool, await resolveOrWarn(context, merged));
     for (const { what, why, next } of differences)
       context.terminal.err(`warning: ${what}: ${why}\nnext: ${next}\n`);
     const settings = Object.values(config.sources).filter((source) => source === "file").length;

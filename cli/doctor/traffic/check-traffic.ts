@@ -13,6 +13,7 @@ import type { Config } from "#config/load.ts";
 import { containerNetwork } from "#conflist/conflist.ts";
 import { chooseGuestChecks } from "#conflist/guest-checks.ts";
 import { containerConfFolder, pluginFolders } from "#conflist/plugin-folders.ts";
+import { resolveSettings } from "#conflist/resolve-settings.ts";
 import { MAX_CONFLIST_BYTES } from "#conflist/write.ts";
 import { type Ip, ip as toIp, ipFamily, parseIp } from "#core/address/address.ts";
 import { parsePrefix } from "#core/address/prefix.ts";
@@ -61,8 +62,7 @@ export async function checkTraffic(
     throw new BrokerError("not-ready", `no probe can be attached: ${notServing}`, {
       hint: "run cocoon-net doctor",
     });
-  const { keepsPoolDrops } = await chooseGuestChecks(config);
-  const file = withSettings(await readServedPool(config.poolFile), { ...config, keepsPoolDrops });
+  const file = withSettings(await readServedPool(config.poolFile), await resolveSettings(config));
   const mtu = (await readLinks(bridge))[0]?.mtu ?? 0;
   const gateways = blocksOf(file).map(({ gateway }) => gateway);
   const isLeased = (ip: Ip) =>
