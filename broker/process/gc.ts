@@ -11,6 +11,8 @@ import { pause } from "#io/wait.ts";
 const PERIOD = 15 * SECOND;
 /** Part of a period that we work at most when nobody calls: a collection then makes hardly anyone wait. */
 const QUIET = 0.01;
+/** A broker is also quiet below this share of its last burst's load. Its own checks of many leases can take more than QUIET. */
+const AFTER_BURST = 0.1;
 /** Looks in a row at which nobody called until what was done before is cleared away. */
 const QUIET_LOOKS = 2;
 /**
@@ -33,13 +35,17 @@ export function createMemoryKeeper(options: MemoryKeeperOptions): Task {
   const { collect, busy, period = PERIOD } = options;
   let quietLooks = 0;
   let worked = true;
+  let peak = 0;
   const look = (): void => {
-    if (busy() > QUIET) {
+    const load = busy();
+    peak = Math.max(peak, load);
+    if (load > Math.max(QUIET, peak * AFTER_BURST)) {
       worked = true;
       quietLooks = 0;
     } else if (worked && ++quietLooks >= QUIET_LOOKS) {
       collect();
       worked = false;
+      peak = 0;
       quietLooks = 0;
       // The collection itself was no call.
       busy();

@@ -37,6 +37,12 @@ test.each<readonly [what: string, busy: readonly number[], collects: readonly bo
   ["never while it is busy", [0.5, 0.05, 0.5], [false, false, false]],
   ["once after the start", [0.001, 0.001, 0.001, 0.001], [false, true, false, false]],
   ["not when somebody called between", [0.001, 0.05, 0.001, 0.5], [false, false, false, false]],
+  ["never under a steady light load", [0.02, 0.02, 0.02], [false, false, false]],
+  [
+    "once when a light load follows a burst, and again when that ends",
+    [0.5, 0.02, 0.02, 0.02, 0.02, 0.02, 0.001, 0.001],
+    [false, false, true, false, false, false, false, true],
+  ],
   [
     "again after further calls",
     [0.001, 0.001, 0.5, 0.001, 0.001, 0.001, 0.001],
