@@ -11,7 +11,7 @@ import { pause } from "#io/wait.ts";
 const PERIOD = 15 * SECOND;
 /** Part of a period that we work at most when nobody calls: a collection then makes hardly anyone wait. */
 const QUIET = 0.01;
-/** A broker is also quiet below this share of its last burst's load. Its own checks of many leases can take more than QUIET. */
+/** A broker is also quiet below this share of its last burst's load. Even without clients, it can then use more than QUIET. */
 const AFTER_BURST = 0.1;
 /** Looks in a row at which nobody called until what was done before is cleared away. */
 const QUIET_LOOKS = 2;
