@@ -5,7 +5,7 @@ import { join } from "node:path";
 import * as z from "zod/mini";
 import { parseIp } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
-import { readBounded } from "#state/read-bounded.ts";
+import { UnfitFile, readBounded } from "#state/read-bounded.ts";
 import { replaceFile } from "#state/replace-file.ts";
 import { readJsonFile } from "#state/json-file.ts";
 import { type GuestChecks, guestNetwork } from "./conflist.ts";
@@ -71,11 +71,14 @@ const damaged = (path: string): BrokerError =>
     },
   );
 
+const readStored = (path: string): Promise<z.output<typeof schema> | undefined> =>
+  readJsonFile(path, schema, MAX_BYTES, () => damaged(path)).catch((thrown: unknown) => {
+    throw thrown instanceof UnfitFile ? damaged(path) : thrown;
+  });
+
 /** Flags come first, then guards.json, then the conflist of an earlier version. A new node gets both guards. */
 export async function chooseGuestChecks(config: GuardConfig): Promise<GuardSettings> {
-  const path = config.guardsPath;
-  const before =
-    (await readJsonFile(path, schema, MAX_BYTES, () => damaged(path))) ?? (await inherited(config));
+  const before = (await readStored(config.guardsPath)) ?? (await inherited(config));
   // A broker of release 0.2.0 or later leaves at least one of these three.
   const isEarlier =
     before.allowMetadata === undefined && ![config.guestMtuPath, config.hostsPath].some(existsSync);

@@ -2,6 +2,8 @@
 
 import { checkHostSettings } from "#broker/offline/host-faults.ts";
 import { type Config, cloudEnvironment } from "#config/load.ts";
+import { chooseGuestChecks } from "#conflist/guest-checks.ts";
+import { toBrokerError } from "#core/errors.ts";
 import { readCloudSide } from "#provision/cloud-side.ts";
 import type { Context } from "#cli/context.ts";
 import { checkHost } from "#cli/install/host-checks.ts";
@@ -9,8 +11,8 @@ import { runChecks } from "./checks.ts";
 import { checkCloud } from "./cloud-checks.ts";
 import { checkInit } from "./init-checks.ts";
 import { checkKubelet } from "./kubelet-checks.ts";
-import { gatherFacts } from "./machine-facts.ts";
-import type { Finding } from "#core/problems/finding.ts";
+import { type MachineFacts, gatherFacts } from "./machine-facts.ts";
+import { type Finding, findingOf } from "#core/problems/finding.ts";
 
 export async function checkNode(
   context: Context,
@@ -29,7 +31,7 @@ export async function checkNode(
           await readCloudSide(pool, { environment: cloudEnvironment() }, context.interrupted()),
         );
   return [
-    ...runChecks(facts, config),
+    ...(await checkWithGuards(facts, config)),
     ...(await checkKubelet(config, pool)),
     ...(await checkHost(pool, facts.brokerState === "running")),
     ...(pool !== undefined && facts.brokerState === "running"
@@ -39,4 +41,16 @@ export async function checkNode(
       ? await context.terminal.progress("reading the cloud", cloud)
       : checkCloud(pool, undefined)),
   ];
+}
+
+/** guards.json can turn the MAC check off. A check that it leaves on still counts as a default. */
+async function checkWithGuards(facts: MachineFacts, config: Config): Promise<readonly Finding[]> {
+  const guards = await chooseGuestChecks(config).catch(toBrokerError);
+  if (!(guards instanceof Error))
+    return runChecks(facts, guards.guestMacCheck ? config : { ...config, guestMacCheck: false });
+  const { code, message: why, hint } = guards;
+  // Other checks report a state folder that this user cannot read.
+  const damage =
+    code === "invalid-config" ? [findingOf("guard settings/damaged", { why, hint })] : [];
+  return [...runChecks(facts, config), ...damage];
 }

@@ -56,6 +56,11 @@ export const DOCTOR_PROBLEMS = {
     advice: "set --guest-mac-check=false, or run",
     run: INSTALL_NFT,
   },
+  "guard settings/damaged": {
+    severity: "problem",
+    what: "The broker will not start with this guards.json",
+    advice: "{hint}",
+  },
   "other dhcp servers": {
     what: SYMPTOMS.wrongSubnet,
     why: "another server answers on the bridge: {servers}",
