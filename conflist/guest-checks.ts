@@ -4,8 +4,8 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import * as z from "zod/mini";
 import { parseIp } from "#core/address/address.ts";
-import { BrokerError } from "#core/errors.ts";
-import { UnfitFile, readBounded } from "#state/read-bounded.ts";
+import { BrokerError, asError, hasCode } from "#core/errors.ts";
+import { readBounded } from "#state/read-bounded.ts";
 import { replaceFile } from "#state/replace-file.ts";
 import { readJsonFile } from "#state/json-file.ts";
 import { type GuestChecks, guestNetwork } from "./conflist.ts";
@@ -62,26 +62,29 @@ const schema = z.object({
   keepsPoolDrops: isSet,
 });
 
-const damaged = (path: string): BrokerError =>
-  new BrokerError(
-    "invalid-config",
-    `${path} is damaged: it must be JSON with guestIsolation and guestMacCheck`,
-    {
-      hint: "delete the file, then start the broker once with the --guest-isolation and --guest-mac-check that you want",
-    },
-  );
+const damaged = (path: string, why: string): BrokerError =>
+  new BrokerError("invalid-config", `${path} is damaged: ${why}`, {
+    hint: `put the guest-isolation, guest-mac-check, allow-metadata and metadata-address that you had chosen into the config file, delete ${path}, then start the broker`,
+  });
 
 const readStored = (path: string): Promise<z.output<typeof schema> | undefined> =>
-  readJsonFile(path, schema, MAX_BYTES, () => damaged(path)).catch((thrown: unknown) => {
-    throw thrown instanceof UnfitFile ? damaged(path) : thrown;
+  readJsonFile(
+    path,
+    schema,
+    MAX_BYTES,
+    () => new Error("it must be JSON with guestIsolation and guestMacCheck"),
+  ).catch((thrown: unknown) => {
+    throw hasCode(thrown, "EACCES") ? thrown : damaged(path, asError(thrown).message);
   });
+
+/** Brokers before release 0.2.0 wrote neither file. */
+const hasLaterFiles = ({ guestMtuPath, hostsPath }: GuardConfig): boolean =>
+  [guestMtuPath, hostsPath].some(existsSync);
 
 /** Flags come first, then guards.json, then the conflist of an earlier version. A new node gets both guards. */
 export async function chooseGuestChecks(config: GuardConfig): Promise<GuardSettings> {
   const before = (await readStored(config.guardsPath)) ?? (await inherited(config));
-  // A broker of release 0.2.0 or later leaves at least one of these three.
-  const isEarlier =
-    before.allowMetadata === undefined && ![config.guestMtuPath, config.hostsPath].some(existsSync);
+  const isEarlier = before.allowMetadata === undefined && !hasLaterFiles(config);
   return {
     guestIsolation: config.guestIsolation ?? before.guestIsolation,
     guestMacCheck: config.guestMacCheck ?? before.guestMacCheck,
@@ -99,14 +102,21 @@ export async function storeGuestChecks(path: string, settings: GuardSettings): P
   if ((await readBounded(path, MAX_BYTES)) !== text) await replaceFile(path, text, 0o644);
 }
 
-async function inherited({
-  cniConfDir,
-  ledgerPath,
-  nodeMemoryPath,
-}: GuardConfig): Promise<GuardSettings> {
+/** The flags that give a broker these settings without guards.json. */
+export const guardFlags = (settings: GuardSettings): string =>
+  [
+    `--guest-isolation=${settings.guestIsolation}`,
+    `--guest-mac-check=${settings.guestMacCheck}`,
+    `--allow-metadata=${settings.allowMetadata ?? true}`,
+    ...(settings.metadataAddress ?? []).map((address) => `--metadata-address=${address}`),
+  ].join(" ");
+
+async function inherited(config: GuardConfig): Promise<GuardSettings> {
+  const { cniConfDir, ledgerPath, nodeMemoryPath } = config;
   const firstTakeover = !existsSync(ledgerPath) && !existsSync(nodeMemoryPath);
   const plugin = await readBridgePlugin(join(cniConfDir, guestNetwork.fileName));
-  const allowMetadata = firstTakeover ? NEW_NODE.allowMetadata : undefined;
+  // Only an upgrade leaves the metadata server open. The loss of guards.json must not open it.
+  const allowMetadata = firstTakeover || hasLaterFiles(config) ? NEW_NODE.allowMetadata : undefined;
   if (plugin === undefined) return { ...NEW_NODE, firstTakeover, allowMetadata };
   const { portIsolation, macspoofchk } = plugin;
   // Earlier versions wrote `macspoofchk: true` or left it out. False is ours, and means that the broker does the check.

@@ -7,7 +7,7 @@ import { capabilitiesOf } from "#core/platforms.ts";
 import type { Evidence, Inspection } from "#core/ports.ts";
 import type { Millis } from "#core/time.ts";
 import { webListenerOf } from "#config/web-settings.ts";
-import { storeGuestChecks } from "#conflist/guest-checks.ts";
+import { guardFlags, storeGuestChecks } from "#conflist/guest-checks.ts";
 import { type ResolvedConfig, resolveSettings } from "#conflist/resolve-settings.ts";
 import { sendDatagram } from "#service/datagram.ts";
 import { systemClock } from "#service/system-clock.ts";
@@ -154,8 +154,7 @@ export const storeGuards = (config: ResolvedConfig, health: Health): Promise<voi
       problemOf("guard settings", {
         path: config.guardsPath,
         why: error.message,
-        isolation: String(config.guestIsolation),
-        macCheck: String(config.guestMacCheck),
+        flags: guardFlags(config),
       }),
     ),
   );

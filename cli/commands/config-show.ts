@@ -56,7 +56,7 @@ export function configShowCommand(context: Context): Command {
 }
 
 /** The other settings are still of use where guards.json cannot be read. */
-export const resolveOrWarn = ({ terminal }: Context, config: NodeConfig): Promise<NodeConfig> =>
+const resolveOrWarn = ({ terminal }: Context, config: NodeConfig): Promise<NodeConfig> =>
   resolveSettings(config).catch((thrown: unknown) => {
     terminal.err(`warning: ${inWords(thrown)}\n`);
     return config;

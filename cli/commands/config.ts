@@ -8,7 +8,8 @@ import { BrokerError, inWords, toBrokerError } from "#core/errors.ts";
 import type { Context } from "#cli/context.ts";
 import { idleSettings } from "#config/in-force.ts";
 import { overrideReports } from "#config/pool-overrides.ts";
-import { configShowCommand, resolveOrWarn } from "./config-show.ts";
+import { resolveSettings } from "#conflist/resolve-settings.ts";
+import { configShowCommand } from "./config-show.ts";
 import { outputOption, showAnswer } from "#cli/output.ts";
 
 export function configCommand(context: Context): Command {
@@ -19,7 +20,7 @@ export function configCommand(context: Context): Command {
     .addOption(outputOption())
     .addHelpText(
       "after",
-      "\nExamples:\n  cocoon-net config check\n  cocoon-net config check new.yaml\n\nExits with 2 if the file has an unknown key or an invalid value. Without a path it checks pool.json too.",
+      "\nExamples:\n  cocoon-net config check\n  cocoon-net config check new.yaml\n\nExits with 2 if the file has an unknown key or an invalid value. Without a path it checks pool.json and guards.json too.",
     );
   check.action(async (path: string | undefined, flags: { readonly config?: string }) => {
     const named = configFileOf({ config: path ?? flags.config });
@@ -46,7 +47,7 @@ export function configCommand(context: Context): Command {
     for (const { key, why, next } of idle)
       context.terminal.err(`warning: ${key} has no effect: ${why}\nnext: ${next}\n`);
     const differences =
-      pool === undefined ? [] : overrideReports(pool, await resolveOrWarn(context, merged));
+      pool === undefined ? [] : overrideReports(pool, await resolveSettings(merged));
     for (const { what, why, next } of differences)
       context.terminal.err(`warning: ${what}: ${why}\nnext: ${next}\n`);
     const settings = Object.values(config.sources).filter((source) => source === "file").length;

@@ -107,8 +107,7 @@ export const PORT_PROBLEMS = {
   },
   "guard settings": {
     what: "{path} could not be written",
-    advice:
-      "repair the disk, then restart the broker with --guest-isolation={isolation} --guest-mac-check={macCheck}",
+    advice: "repair the disk, then restart the broker with {flags}",
   },
   "isolation rule": {
     ...GUARD,

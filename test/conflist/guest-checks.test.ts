@@ -96,3 +96,10 @@ test("a metadata address that was given once stays blocked", async () => {
   );
   expect(await chooseGuestChecks(config)).toMatchObject({ allowMetadata: false, metadataAddress });
 });
+
+test("a node that has lost guards.json blocks the metadata server", async () => {
+  await using folder = await temporaryFolder();
+  const config = configIn(folder.path);
+  await Promise.all([mkdir(config.ledgerPath), mkdir(config.hostsPath)]);
+  expect(await chooseGuestChecks(config)).toMatchObject({ allowMetadata: false });
+});
