@@ -65,12 +65,12 @@ export function admissionError(
     case "overlap": {
       const { block } = refused;
       const own = subnet === undefined ? "the subnet" : formatPrefix(subnet);
+      // Epoch 0 marks a block without a record, which `node forget` cannot name.
+      const forget = `. If that machine is gone: cocoon-net node forget ${block.node}@${block.epoch}`;
       return new BrokerError(
         "address-unavailable",
         `${own} overlaps ${formatPrefix(block.prefix)} of node ${block.node} (epoch ${block.epoch})`,
-        {
-          hint: `${change}. If that machine is gone: cocoon-net node forget ${block.node}@${block.epoch}`,
-        },
+        { hint: block.epoch === 0 ? change : change + forget },
       );
     }
     case "full":

@@ -22,9 +22,14 @@ export async function claimedByOthers(
       node: name,
       blocks: [parsePrefix(value) ?? []].flat(),
     })),
-    ...disputes.flatMap(({ value }) => {
+    ...disputes.flatMap(({ key, value }) => {
       const read = readDispute(value);
-      return "value" in read ? [read.value] : [];
+      if ("fault" in read) return [];
+      const { node, blocks } = read.value;
+      return {
+        node: key.startsWith(keys.unregistered()) ? `${node} (unregistered)` : node,
+        blocks,
+      };
     }),
   ];
   const networks = [...(await readPeers({ store, keys }))].map(([node, peer]) => ({

@@ -75,6 +75,8 @@ export class Keys {
   }
   /** Written by a broker that holds addresses which the store records for `node`. */
   readonly disputes = (node: string, broker = ""): string => `${this.allDisputes}${node}/${broker}`;
+  /** The blocks of a running machine whose name is refused. No node is named `~`, and earlier releases avoid these blocks too. */
+  readonly unregistered = (broker = ""): string => this.disputes("~", broker);
   /** A node's own address and networks. The role of a node can write under `guards/`. */
   readonly peers = (node = ""): string => `${this.root}/guards/peers/${node}`;
   /** Outlives a restart or a reboot of the node. No other machine gets the name meanwhile. */

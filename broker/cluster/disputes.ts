@@ -1,6 +1,12 @@
 // Two machines that hold the same addresses. The one that the store does not name files a dispute, so that the other one stops too.
 
-import { type Prefix, containsPrefix, formatPrefix, overlaps } from "#core/address/prefix.ts";
+import {
+  type Prefix,
+  containsPrefix,
+  formatPrefix,
+  isSingle,
+  overlaps,
+} from "#core/address/prefix.ts";
 import { type Block, rivalsOf } from "#core/cluster/membership.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
@@ -54,10 +60,13 @@ export async function fileDisputes(
   { node, instance, broker, held }: Claimant,
   {
     rivals,
+    isUnregistered,
     before,
     session,
   }: {
     readonly rivals: readonly Rival[];
+    /** Also keeps the cluster from assigning the claimant's blocks. */
+    readonly isUnregistered: boolean;
     readonly before: readonly string[];
     readonly session: () => Promise<Session>;
   },
@@ -65,6 +74,7 @@ export async function fileDisputes(
   // Another machine of this name is refused or replaced by its epoch.
   const others = rivals.filter((rival) => rival.node !== node || rival.isTwin);
   const wanted = [...new Set(others.map((rival) => keys.disputes(rival.node, broker)))];
+  if (isUnregistered) wanted.push(keys.unregistered(broker));
   const value = JSON.stringify({ node, instance, blocks: held.map(formatPrefix) });
   const found = wanted.length === 0 ? [] : await store.get(wanted);
   for (const [index, key] of wanted.entries())
@@ -107,19 +117,19 @@ export function disputedPart({ held }: Claimant, others: readonly Block[]): read
   return blocks.length < held.length && others.length < MAX_DISPUTES ? blocks : [];
 }
 
-/** A node whose name is refused cannot record its subnet. If the cluster may choose that subnet, the node must stop allocating. */
+/** A node whose name is refused cannot record its blocks. If the cluster may choose one of them, the node must stop allocating. */
 export function unprotectedError(
   { code, hint }: BrokerError,
-  { blocks: [subnet], config }: OwnKeys,
+  { blocks, config }: OwnKeys,
 ): BrokerError | undefined {
-  if (code !== "not-confirmed" || subnet === undefined || subnet.owner !== undefined)
-    return undefined;
-  const { prefix } = subnet;
-  const mayBeChosen =
+  const mayBeChosen = (prefix: Prefix): boolean =>
+    !isSingle(prefix) &&
     config?.parents.some((range) => overlaps(range, prefix)) === true &&
     !config.reserved.some((range) => containsPrefix(range, prefix));
-  const why = `another machine has this node's name, so the cluster may assign ${formatPrefix(prefix)} to a new node`;
-  return mayBeChosen ? new BrokerError(code, why, { hint }) : undefined;
+  const block = blocks.find(({ prefix, owner }) => owner === undefined && mayBeChosen(prefix));
+  if (code !== "not-confirmed" || block === undefined) return undefined;
+  const why = `another machine has this node's name, so the cluster may assign ${formatPrefix(block.prefix)} to a new node once this broker stops`;
+  return new BrokerError(code, why, { hint });
 }
 
 export const overlapError = ({ prefix, node }: Block): BrokerError =>

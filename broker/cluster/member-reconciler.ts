@@ -269,6 +269,7 @@ export class MemberReconciler {
     const session = async (): Promise<Session> => (await this.#session(central)).session;
     this.#filed = await fileDisputes(central, claimant, {
       rivals: opposed,
+      isUnregistered: unprotected !== undefined,
       before: this.#filed,
       session,
     });

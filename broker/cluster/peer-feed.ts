@@ -120,7 +120,7 @@ function peersIn(
   const recorded = new Set<string>();
   const disputing: Peer[] = [];
   for (const [key, text] of entries) {
-    if (key.startsWith(keys.allDisputes)) {
+    if (key.startsWith(keys.allDisputes) && !key.startsWith(keys.unregistered())) {
       const read = readDispute(text);
       if ("value" in read && read.value.node !== own)
         disputing.push({ node: read.value.node, address: undefined, blocks: read.value.blocks });

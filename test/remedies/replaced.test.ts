@@ -80,6 +80,44 @@ scenarios({
     expect((await jsonOf(one, `why --cluster ${ip}`)).blocks).toMatchObject([{ node: "node-3" }]);
   },
 
+  async "no new node gets the subnet of a running machine that has a member's name"() {
+    await using undo = new AsyncDisposableStack();
+    const { one, spare } = await withSpare("node-1", undo);
+    const fresh = { ...spare.env, COCOON_NET_STATE_DIR: join(spare.folder, "fresh") };
+    const adopt = async (...words: string[]) =>
+      spare.namespace.attempt([COCOON_NET, ...ADOPT, "--node-name", "node-3", ...words], {
+        env: fresh,
+      });
+    const chosen = async () =>
+      JSON.parse((await adopt("--dry-run", "-o", "json")).stdout).pool.subnet;
+    const subnet = await chosen();
+    const alone = { env: { ...spare.env, COCOON_NET_STORE: "" } };
+    await spare.namespace.exec([COCOON_NET, ...ADOPT, "--subnet", subnet], alone);
+    const broker = undo.use(await startBroker(spare));
+
+    await expect.poll(chosen, { timeout: 30_000 }).not.toBe(subnet);
+    const refusal = (await adopt("--subnet", subnet)).stderr;
+    expect(refusal).toContain("of node node-1 (unregistered)");
+    expect(refusal).not.toContain("node forget");
+    expect((await one.tryCocoonNet("pool", "add", subnet)).stderr).toContain("overlaps");
+    expect((await jsonOf(one, "status")).problems).toEqual([]);
+
+    // The claim of a killed broker lasts until its session expires, and must not stop the rename.
+    await broker.kill();
+    Object.assign(spare.env, { COCOON_NET_NODE_NAME: "node-4" });
+    await spare.cocoonNet("adopt", "--platform", "local", "--yes");
+    await broker.start();
+    await expect
+      .poll(() => jsonOf(one, "nodes"))
+      .toContainEqual(
+        expect.objectContaining({ node: "node-4", subnets: [subnet], status: "Ready" }),
+      );
+    await expect
+      .poll(async () => (await jsonOf(spare, "status")).problems, { timeout: 10_000 })
+      .toEqual([]);
+    expect((await jsonOf(one, "status")).problems).toEqual([]);
+  },
+
   async "teardown on a clone frees no block of its stopped original"() {
     await using undo = new AsyncDisposableStack();
     const { one, old, spare } = await withSpare("node-2", undo);
