@@ -31,7 +31,7 @@ export interface BridgeHoldersOptions extends Pick<
   "wire" | "file" | "gatewayOf" | "trouble"
 > {
   readonly leasing: Leasing;
-  readonly ports: Pick<PortGuards, "bridge" | "vmPorts" | "watch">;
+  readonly ports: Pick<PortGuards, "bridge" | "vmPorts" | "watch" | "sync">;
   readonly addresses: PeerAddresses;
   readonly health: Pick<Health, "warn">;
   readonly log: Pick<Logger, "warn">;
@@ -52,12 +52,21 @@ export function createBridgeHolders(options: BridgeHoldersOptions): BridgeHolder
   const { ledger, pool, macCheck, now } = bridge.options;
   const isChecked = (port: number): boolean => macCheck && ports.vmPorts.has(port);
   const namespaces = new NamespaceHolders({ bridge, addresses, isChecked });
+  let hasNewTap = false;
+
+  /** A tap counts as open until the guards have it. Requests would wait for ARP meanwhile. */
+  function readNamespaces(): void {
+    namespaces.catchUp();
+    if (hasNewTap) ports.sync();
+    hasNewTap = false;
+  }
+
   const arp = createArpHolders({
     ...options,
     bridge,
     isChecked,
     isExplained: (port) => namespaces.explains(port),
-    readNamespaces: () => namespaces.catchUp(),
+    readNamespaces,
     limited: (port) =>
       log.warn({ port }, `port ${port} answers ARP for many addresses; only some are kept back`),
   });
@@ -77,13 +86,16 @@ export function createBridgeHolders(options: BridgeHoldersOptions): BridgeHolder
     trouble,
     async look() {
       addresses.onceInput(() => keeper.touch());
-      namespaces.catchUp();
+      readNamespaces();
       if (!addresses.isNotified) namespaces.readAll();
       await recordPods();
       return addresses.isNotified ? undefined : POLL;
     },
   });
   bridge.links.watch((index) => {
+    const link = bridge.links.get(index);
+    hasNewTap ||=
+      link?.kind === "tun" && bridge.links.isOnBridge(link) && !ports.vmPorts.has(index);
     namespaces.setLink(index);
     arp.setLink(index);
     keeper.touch();
@@ -107,7 +119,7 @@ export function createBridgeHolders(options: BridgeHoldersOptions): BridgeHolder
     mustAsk: arp.mustAsk,
     ask: arp.ask,
     catchUp() {
-      namespaces.catchUp();
+      readNamespaces();
       arp.catchUp();
     },
     async readAll() {
