@@ -18,7 +18,10 @@ import { twinOf, withTwin } from "./twins.ts";
 export async function runCommandLine(argv: readonly string[], context: Context): Promise<void> {
   const asData = wantsData(argv);
   try {
-    const program = await programFor(argv[2], context);
+    const program = await programFor(
+      argv.slice(2).find((word) => word !== "--"),
+      context,
+    );
     connect(program, context.terminal, asData);
     await program.parseAsync(withoutSwitchValues(program, argv));
   } catch (thrown) {

@@ -1,4 +1,4 @@
-// `node packaging/code-cache.ts BUNDLE KIND` writes one of the bundle's code caches: the functions that V8 has compiled by then.
+// `node packaging/code-cache.ts BUNDLE KIND` writes the bundle's code cache: the functions that V8 has compiled by then.
 
 import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { Session } from "node:inspector/promises";
@@ -10,11 +10,20 @@ import { SCRIPT_NAME, cacheFile, compile, run } from "./command-script.ts";
 
 /** The sources that a broker runs to start and to serve a lease. Other code is compiled when it first runs. */
 const SERVING =
-  /^(\.\.\/)+(broker\/(?!cluster|kubernetes|offline|web)|core\/(?!cluster|ipam)|conflist|io\/|journal|service|state|node_modules\/(pino|prom-client)\/)/;
+  /^(\.\.\/)+(broker\/|core\/|conflist|io\/|journal|service|state|node_modules\/(pino|prom-client)\/)/;
+/** Parts that only some nodes or commands use. Each megabyte of the cache adds about 10 ms to every start. */
+const OPTIONAL = [
+  /\/core\/(cluster|ipam|fsck)\//,
+  /\/broker\/(cluster|moves|kubernetes|dhcp6|offline|web)\//,
+  /\/broker\/start\/(member|moves|own-moves|move-ports|kubernetes|cluster-ipv6|ipv6-vms)\./,
+  /\/broker\/addresses\/(?!admission|owner|served-addresses)/,
+];
+const isServing = (source: string): boolean =>
+  SERVING.test(source) && !OPTIONAL.some((part) => part.test(source));
 
 const [node = "", , bundle = "", given] = process.argv;
 const kind = given === "daemon" ? "daemon" : "command";
-const script = compile(bundle, kind);
+const script = compile(bundle);
 // Whether the optimiser finished in time would show in the cache.
 setFlagsFromString("--no-maglev --no-turbofan");
 
@@ -36,7 +45,7 @@ if (kind === "daemon") await compileServingCode();
 
 // The cache records the flags.
 setFlagsFromString("--maglev --turbofan");
-const file = cacheFile(bundle, kind);
+const file = cacheFile(bundle);
 writeFileSync(`${file}.new`, script.createCachedData(), { mode: 0o644 });
 renameSync(`${file}.new`, file);
 // Not the exit code of the last command.
@@ -56,7 +65,7 @@ async function compileServingCode(): Promise<void> {
   let start: number | undefined;
   for (let line = 0; line <= lines; line++) {
     const entry = map.findEntry(line, 0);
-    if (line < lines && "originalSource" in entry && SERVING.test(entry.originalSource))
+    if (line < lines && "originalSource" in entry && isServing(entry.originalSource))
       start ??= line;
     else if (start !== undefined) {
       await session.post("Debugger.getPossibleBreakpoints", {

@@ -1,9 +1,12 @@
 // dist/cocoon-net.mjs: starts the command's bundle from its code cache.
 
-import { compile, run } from "./command-script.ts";
+import { type ScriptKind, compile, run } from "./command-script.ts";
 
-/** Set by the build: the bundle's path, relative to this file. */
-declare const BUNDLE: string;
+/** Set by the build: each script's path, relative to this file. */
+declare const SCRIPTS: Readonly<Record<ScriptKind, string>>;
 
-const bundle = `${import.meta.dirname}/${BUNDLE}`;
-await run(compile(bundle, process.argv[2] === "daemon" ? "daemon" : "command"), bundle);
+// cli/run-command-line.ts finds the command in the same way.
+const kind =
+  process.argv.slice(2).find((word) => word !== "--") === "daemon" ? "daemon" : "command";
+const bundle = `${import.meta.dirname}/${SCRIPTS[kind]}`;
+await run(compile(bundle), bundle);

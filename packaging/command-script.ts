@@ -11,16 +11,16 @@ export const SCRIPT_NAME = "command.js";
 
 type Compiled = InstanceType<typeof Script>;
 
-/** `daemon` holds the functions that serve leases, so that no VM waits for the compiler. `command` holds the few that short commands run. */
-export type CacheKind = "daemon" | "command";
+/** The cache of `daemon` holds the functions that serve leases, so that no VM waits for the compiler. That of `command` holds few. */
+export type ScriptKind = "daemon" | "command";
 
 /** V8 checks only the length of a cache's source, so the bundle's name must contain its hash. */
-export const cacheFile = (bundle: string, kind: CacheKind): string =>
-  `${bundle}.${kind}-${process.version}-${process.arch}.cache`;
+export const cacheFile = (bundle: string): string =>
+  `${bundle}-${process.version}-${process.arch}.cache`;
 
 /** With another Node or other V8 flags, the source is compiled as usual. */
-export function compile(bundle: string, kind: CacheKind): Compiled {
-  const cache = cacheFile(bundle, kind);
+export function compile(bundle: string): Compiled {
+  const cache = cacheFile(bundle);
   const source = readFileSync(bundle);
   return new Script(source.toString(isAscii(source) ? "latin1" : "utf8"), {
     filename: SCRIPT_NAME,

@@ -1,4 +1,4 @@
-// Builds the cocoon-net command: one script with our code, its code caches, and a file for each large library.
+// Builds the cocoon-net command: two scripts with our code, their code caches, and a file for each large library.
 
 import { execFileSync } from "node:child_process";
 import { existsSync, statSync } from "node:fs";
@@ -6,7 +6,7 @@ import { basename, join, relative } from "node:path";
 import type { BuildOptions, Metafile, Plugin } from "esbuild";
 import { DIST, ROOT, bundle, writeMetafile } from "./bundle.ts";
 import { modulesOf, removeOthers } from "./command-modules.ts";
-import { cacheFile } from "./command-script.ts";
+import { type ScriptKind, cacheFile } from "./command-script.ts";
 import { lazyBuiltins, withoutUnused } from "./lean-modules.ts";
 import { sourceCommit } from "./source-commit.ts";
 import { bundlePage } from "./web-page.ts";
@@ -25,6 +25,11 @@ const LIBRARIES = {
   yaml: "yaml",
 };
 const SERVER = "#serve/main.ts";
+/** What each script never loads. A process pays for all of its script at the start, also for code that it does not run. */
+const LEFT_OUT: Readonly<Record<ScriptKind, RegExp>> = {
+  daemon: /\/cli\/program\.ts$/,
+  command: /\/broker\/main\.ts$/,
+};
 /** With a fixed seed and no collection at a chance moment, the same source gives the same cache. V8 does not record these flags. */
 const REPRODUCIBLE = [
   "--random-seed=1",
@@ -76,33 +81,51 @@ export async function buildCommand(): Promise<void> {
     ),
     [SERVER, `./${fileOf(server, "serve")}`],
   ]);
-  const command = await bundle({
-    ...common,
-    entryPoints: { command: "cli/main.ts" },
-    define,
-    // The only format with await at the top level. The plugins leave no import statement.
-    format: "esm",
-    supported: { "dynamic-import": false },
-    plugins: [required(outside), lazyBuiltins, withoutUnused],
-    banner: { js: '(async function (require) { "use strict";' },
-    footer: { js: "})" },
-  });
-  const script = join(MODULES, fileOf(command, "command"));
-  const caches = writeCaches(join(DIST, script));
+  const daemon = await buildScript("daemon", define, outside);
+  const command = await buildScript("command", define, outside);
   const entry = await bundle({
     entryPoints: ["packaging/command-entry.ts"],
     outfile: join(DIST, ENTRY),
     format: "esm",
-    define: { BUNDLE: JSON.stringify(script) },
+    define: { SCRIPTS: JSON.stringify({ daemon: daemon.path, command: command.path }) },
   });
-  const parts = [libraries, server, command, entry];
+  const parts = [libraries, server, daemon, command, entry];
   writeMetafile(ENTRY, {
     inputs: Object.assign({}, page.inputs, ...parts.map(({ inputs }) => inputs)),
-    outputs: Object.assign(caches, ...parts.map(({ outputs }) => outputs)),
+    outputs: Object.assign({}, ...parts.map(({ outputs }) => outputs)),
   });
   // The last build's files stay for one more build: a command that runs now may still ask for one.
   removeOthers(join(DIST, MODULES), [...before, ...modulesOf(metafile, MODULES)]);
 }
+
+/** `path` is relative to the entry. The cache is one of the outputs, by which files are packaged. */
+async function buildScript(
+  kind: ScriptKind,
+  define: Record<string, string>,
+  outside: ReadonlyMap<string, string>,
+): Promise<Metafile & { readonly path: string }> {
+  const built = await bundle({
+    ...common,
+    entryPoints: { [kind]: "cli/main.ts" },
+    define,
+    // The only format with await at the top level. The plugins leave no import statement.
+    format: "esm",
+    supported: { "dynamic-import": false },
+    plugins: [required(outside), leftOut(kind), lazyBuiltins, withoutUnused],
+    banner: { js: '(async function (require) { "use strict";' },
+    footer: { js: "})" },
+  });
+  const path = join(MODULES, fileOf(built, kind));
+  return { ...built, path, outputs: { ...built.outputs, ...writeCache(join(DIST, path), kind) } };
+}
+
+const leftOut = (kind: ScriptKind): Plugin => ({
+  name: "left-out",
+  setup(bundler) {
+    const contents = `throw new Error("the ${kind} script lacks this part of cocoon-net")`;
+    bundler.onLoad({ filter: LEFT_OUT[kind] }, () => ({ contents }));
+  },
+});
 
 function fileOf({ outputs }: Metafile, entry: string): string {
   const files = Object.keys(outputs).map((file) => basename(file));
@@ -128,19 +151,10 @@ const required = (files: ReadonlyMap<string, string>): Plugin => ({
   },
 });
 
-/** Returns them as outputs of a metafile, by which they are packaged. */
-function writeCaches(script: string): Metafile["outputs"] {
-  const outputs: Metafile["outputs"] = {};
-  for (const kind of ["daemon", "command"] as const) {
-    const file = cacheFile(script, kind);
-    const words = [...REPRODUCIBLE, join(import.meta.dirname, "code-cache.ts"), script, kind];
-    if (!existsSync(file)) execFileSync(process.execPath, words, { env: {}, stdio: "pipe" });
-    outputs[relative(ROOT, file)] = {
-      bytes: statSync(file).size,
-      inputs: {},
-      imports: [],
-      exports: [],
-    };
-  }
-  return outputs;
+function writeCache(script: string, kind: ScriptKind): Metafile["outputs"] {
+  const file = cacheFile(script);
+  const words = [...REPRODUCIBLE, join(import.meta.dirname, "code-cache.ts"), script, kind];
+  if (!existsSync(file)) execFileSync(process.execPath, words, { env: {}, stdio: "pipe" });
+  const output = { bytes: statSync(file).size, inputs: {}, imports: [], exports: [] };
+  return { [relative(ROOT, file)]: output };
 }

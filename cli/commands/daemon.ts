@@ -1,7 +1,6 @@
 // cocoon-net daemon: the broker itself, in the foreground.
 
 import { Command, Option } from "commander";
-import { registerNode } from "#cli/cluster/register-node.ts";
 import type { Context } from "#cli/context.ts";
 import { addSettings } from "#cli/setting-options.ts";
 
@@ -39,7 +38,10 @@ export function daemonCommand(context: Context): Command {
         if (!context.interrupted().aborted) throw thrown;
       });
     }
-    if (register === true) await registerNode(context, config);
+    if (register === true) {
+      const { registerNode } = await import("#cli/cluster/register-node.ts");
+      await registerNode(context, config);
+    }
     if (standby === true) {
       const { standBy } = await import("#cli/cluster/stand-by.ts");
       await standBy(context, config);

@@ -46,6 +46,12 @@ test("V8 accepts both caches with the launcher's flags, and a missing or foreign
   });
   expect(await run("version")).toMatchObject(printed(false));
   expect(await run("daemon", "--help")).toMatchObject({ code: 0, stderr: "rejected: false\n" });
+  // Each script lacks a part of the other, so both must find the command behind `--` too.
+  const missing = join(folder.path, "missing.yaml");
+  const env = { COCOON_NET_CONFIG: missing };
+  expect(
+    (await attempt([join(folder.path, "cocoon-net"), "--", "daemon"], { env })).stderr,
+  ).toContain(missing);
 
   // Bytes 4 to 7 identify the version of V8.
   for (const cache of caches) await writeFile(cache, (await readFile(cache)).fill(1, 4, 8));
