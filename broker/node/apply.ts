@@ -34,7 +34,7 @@ import {
 import { type MovedUplink, movedUplink } from "./moved-uplink.ts";
 import { overlapProblems } from "./overlaps.ts";
 import { type Before, forget, remember } from "./remember.ts";
-import { type NodeStep, describeStep, itemOf, makeStep } from "./step.ts";
+import { type NodeStep, itemOf, makeStep } from "./step.ts";
 import { judgeBridge } from "./takeover.ts";
 
 export interface NodeReport {
@@ -49,19 +49,6 @@ export interface NodeReport {
   readonly moved?: MovedUplink | undefined;
   /** The iptables rules before the steps. Undefined where the broker does not manage them. */
   readonly rules?: NodeRules | undefined;
-}
-
-/** The steps that would be made now. Throws `foreign-bridge` when the bridge's name is taken. */
-export async function stepsFor(
-  network: NodeNetwork,
-  ports: NodePorts,
-): Promise<readonly NodeStep[]> {
-  return (await look(network, ports)).steps;
-}
-
-/** What `--dry-run` prints: one line for each step, in order. */
-export async function planNode(network: NodeNetwork, ports: NodePorts): Promise<readonly string[]> {
-  return (await stepsFor(network, ports)).map(describeStep);
 }
 
 /**

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from "vitest";
 import { ip } from "#core/address/address.ts";
-import { applyNode, planNode } from "#broker/node/apply.ts";
+import { applyNode } from "#broker/node/apply.ts";
 import { describeStep } from "#broker/node/step.ts";
 import { teardownNode } from "#broker/node/teardown.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
@@ -17,11 +17,11 @@ const macOf = (link: string): string | undefined =>
 describe("set-up", () => {
   it("makes bridge, address, settings and rules; a second time it changes nothing", async () => {
     await using node = openNode();
-    const plan = await planNode(network, node.ports);
     const first = await applyNode(network, node.ports);
     expect(first.problems).toEqual([]);
-    expect(first.made.map(describeStep)).toEqual(plan);
-    expect(plan[0]).toBe("make the bridge cni0 (mtu 1460, mac 02:cc:0a:09:00:01)");
+    expect(first.made.map(describeStep)[0]).toBe(
+      "make the bridge cni0 (mtu 1460, mac 02:cc:0a:09:00:01)",
+    );
     expect(run("ip address show cni0")).toContain("inet 10.9.0.1/24 brd 10.9.0.255");
     expect(run("ip link show cni0")).toContain("mtu 1460");
     expect(run("sysctl -n net.ipv4.ip_forward").trim()).toBe("1");
