@@ -16,6 +16,7 @@ import {
   placeIn,
   rangeFor,
 } from "#core/address/range.ts";
+import { countWithin, spanOf } from "#core/address/span.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { TakenPrefixes } from "./space.ts";
 
@@ -107,8 +108,6 @@ export const NODE_POOL = "node";
 
 /** What a node gives addresses from. */
 export interface NodePoolOptions extends NodeBlock {
-  /** The first so many addresses of the subnet; all of it when absent. Not for `ips`. */
-  readonly size?: number;
   /** Beside the subnet, none overlapping another. */
   readonly blocks?: readonly NodeBlock[];
   /** Addresses of these blocks that live on other nodes. */
@@ -119,8 +118,8 @@ export interface NodePoolOptions extends NodeBlock {
  * The node's own pool. Gateways and the network and broadcast addresses of its subnets are never in it; a subnet of two
  * addresses or one has neither (RFC 3021, RFC 6164). Throws `invalid-config` for an address outside its subnet.
  */
-export function nodePool({ size, blocks = [], away = [], ...first }: NodePoolOptions): Pool {
-  const ranges = [...rangesOf(first, size), ...blocks.flatMap((block) => rangesOf(block))];
+export function nodePool({ blocks = [], away = [], ...first }: NodePoolOptions): Pool {
+  const ranges = [first, ...blocks].flatMap(rangesOf);
   return { name: NODE_POOL, sets: [away.reduce(without, ranges)], routed: true };
 }
 
@@ -136,7 +135,7 @@ function without(ranges: readonly Range[], ip: Ip): readonly Range[] {
   });
 }
 
-function rangesOf({ subnet, gateway, ips, parts }: NodeBlock, size?: number): readonly Range[] {
+function rangesOf({ subnet, gateway, ips, parts }: NodeBlock): readonly Range[] {
   const whole = usable(subnet);
   const inside = containsIp(subnet, gateway) ? ipToNumber(gateway) : undefined;
   const exclude = inside === undefined ? [] : [singlePrefix(gateway)];
@@ -156,13 +155,7 @@ function rangesOf({ subnet, gateway, ips, parts }: NodeBlock, size?: number): re
       return runs(values).map(([first, last]) => ({ ...range(first, last), part }));
     });
   }
-  let last = whole.last;
-  if (size !== undefined) {
-    const limit = whole.first + BigInt(size) - 1n;
-    last = inside !== undefined && inside >= whole.first && inside <= limit ? limit + 1n : limit;
-    if (last > whole.last) last = whole.last;
-  }
-  return last < whole.first ? [] : [range(whole.first, last)];
+  return [range(whole.first, whole.last)];
 }
 
 /** The first free prefix of the range at or behind `from`; each round passes over one exclusion. */
@@ -186,15 +179,8 @@ function firstIn(
   }
 }
 
-function rangeSize(range: Range): bigint {
-  let size = range.last - range.first + 1n;
-  for (const excluded of range.exclude) {
-    const first = excluded.base > range.first ? excluded.base : range.first;
-    const last = prefixLast(excluded) < range.last ? prefixLast(excluded) : range.last;
-    if (last >= first) size -= last - first + 1n;
-  }
-  return size;
-}
+const rangeSize = (range: Range): bigint =>
+  range.last - range.first + 1n - countWithin(range.exclude.map(spanOf), range);
 
 /** The subnet's addresses without network and broadcast address; IPv6 has no broadcast address. */
 function usable(subnet: Prefix): { first: bigint; last: bigint } {

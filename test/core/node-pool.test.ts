@@ -13,54 +13,18 @@ const hosts = (network: string, ...last: number[]): string[] =>
 
 describe("the node's pool", () => {
   const shown = (ranges: readonly Range[] | undefined) => ranges?.map(formatRange);
-  it.each<[string, string, string, number | undefined, string[] | undefined, string[], bigint]>([
-    [
-      "the whole subnet",
-      "10.0.0.0/24",
-      "10.0.0.1",
-      undefined,
-      undefined,
-      ["10.0.0.1-10.0.0.254"],
-      253n,
-    ],
-    [
-      "its first addresses",
-      "10.0.0.0/24",
-      "10.0.0.1",
-      140,
-      undefined,
-      ["10.0.0.1-10.0.0.141"],
-      140n,
-    ],
-    [
-      "gateway behind them",
-      "10.0.0.0/24",
-      "10.0.0.254",
-      10,
-      undefined,
-      ["10.0.0.1-10.0.0.10"],
-      10n,
-    ],
-    [
-      "gateway right behind them",
-      "10.0.0.0/24",
-      "10.0.0.11",
-      10,
-      undefined,
-      ["10.0.0.1-10.0.0.10"],
-      10n,
-    ],
-    ["gateway elsewhere", "10.0.0.0/24", "10.9.0.1", 10, undefined, ["10.0.0.1-10.0.0.10"], 10n],
-    ["more than there are", "10.0.0.0/29", "10.0.0.1", 140, undefined, ["10.0.0.1-10.0.0.6"], 5n],
-    ["none", "10.0.0.0/29", "10.0.0.1", 0, undefined, [], 0n],
-    ["/31 (RFC 3021)", "10.0.0.0/31", "10.0.0.0", undefined, undefined, ["10.0.0.0-10.0.0.1"], 1n],
-    ["/32", "10.0.0.7/32", "10.0.0.1", undefined, undefined, ["10.0.0.7-10.0.0.7"], 1n],
-    ["IPv6 /64", "2001:db8::/64", "2001:db8::1", 3, undefined, ["2001:db8::1-2001:db8::4"], 3n],
+  it.each<[string, string, string, string[] | undefined, string[], bigint]>([
+    ["the whole subnet", "10.0.0.0/24", "10.0.0.1", undefined, ["10.0.0.1-10.0.0.254"], 253n],
+    ["gateway last", "10.0.0.0/24", "10.0.0.254", undefined, ["10.0.0.1-10.0.0.254"], 253n],
+    ["gateway elsewhere", "10.0.0.0/24", "10.9.0.1", undefined, ["10.0.0.1-10.0.0.254"], 254n],
+    ["/29", "10.0.0.0/29", "10.0.0.1", undefined, ["10.0.0.1-10.0.0.6"], 5n],
+    ["/31 (RFC 3021)", "10.0.0.0/31", "10.0.0.0", undefined, ["10.0.0.0-10.0.0.1"], 1n],
+    ["/32", "10.0.0.7/32", "10.0.0.1", undefined, ["10.0.0.7-10.0.0.7"], 1n],
+    ["IPv6 /125", "2001:db8::/125", "2001:db8::1", undefined, ["2001:db8::1-2001:db8::7"], 6n],
     [
       "IPv6 /127 (RFC 6164)",
       "2001:db8::/127",
       "2001:db8::",
-      undefined,
       undefined,
       ["2001:db8::-2001:db8::1"],
       1n,
@@ -69,7 +33,6 @@ describe("the node's pool", () => {
       "scattered addresses",
       "10.0.0.0/24",
       "10.0.0.1",
-      undefined,
       hosts("10.0.0", 9, 4, 255, 3, 200, 5, 0, 1, 2, 4),
       ["10.0.0.2-10.0.0.5", "10.0.0.9-10.0.0.9", "10.0.0.200-10.0.0.200"],
       6n,
@@ -78,17 +41,15 @@ describe("the node's pool", () => {
       "runs end at the gateway",
       "10.0.0.0/24",
       "10.0.0.4",
-      undefined,
       hosts("10.0.0", 2, 3, 4, 5, 6),
       ["10.0.0.2-10.0.0.3", "10.0.0.5-10.0.0.6"],
       4n,
     ],
-    ["no addresses", "10.0.0.0/24", "10.0.0.1", undefined, [], [], 0n],
-  ])("%s", (_name, subnet, gateway, size, ips, expected, count) => {
+    ["no addresses", "10.0.0.0/24", "10.0.0.1", [], [], 0n],
+  ])("%s", (_name, subnet, gateway, ips, expected, count) => {
     const pool = nodePool({
       subnet: prefix(subnet),
       gateway: ip(gateway),
-      ...(size === undefined ? {} : { size }),
       ...(ips === undefined ? {} : { ips: ips.map(ip) }),
     });
     expect(pool).toMatchObject({ name: "node", routed: true });
