@@ -21,7 +21,7 @@ export interface Limits {
 /** Connections beyond the limit that still get an answer. Further ones are closed at once. */
 const REFUSED_CONNECTIONS = 64;
 
-const refusal = (message: string, hint: string, code = "invalid-request"): ErrorAnswer => ({
+export const refusal = (message: string, hint: string, code = "invalid-request"): ErrorAnswer => ({
   code,
   message,
   details: "",

@@ -7,7 +7,7 @@ import { MAX_BODY_BYTES, confirmRequest, fsckRequest, labelRequest } from "#api/
 import { type EventStreams, createEventStreams } from "#api/event-stream.ts";
 import { bodyTooLarge, sendError, sendJson, sendLists, sendWhole } from "./exchange.ts";
 import type { ApiHandlers, ForgetWish } from "./handlers.ts";
-import { type Limits, createLimitedServer } from "./limits.ts";
+import { type Limits, createLimitedServer, refusal } from "./limits.ts";
 import {
   type OperatorHandlers,
   blockRequestOf,
@@ -75,23 +75,14 @@ async function serve(
   refuseBrowsers(request);
   const match = findRoute(request.method ?? "", request.url ?? "");
   if (match.kind === "unknown") {
-    sendJson(response, 404, {
-      code: "invalid-request",
-      message: `there is no ${(request.url ?? "").slice(0, 200)} here`,
-      details: "",
-      hint: `known paths: ${routes.map((route) => route.path).join(" ")}`,
-    });
-    return;
+    const message = `there is no ${(request.url ?? "").slice(0, 200)} here`;
+    const hint = `known paths: ${routes.map((route) => route.path).join(" ")}`;
+    return sendJson(response, 404, refusal(message, hint));
   }
   if (match.kind === "wrong-method") {
     response.setHeader("Allow", match.allowed.join(", "));
-    sendJson(response, 405, {
-      code: "invalid-request",
-      message: `${request.method} is not allowed on this path`,
-      details: "",
-      hint: `use ${match.allowed.join(" or ")}`,
-    });
-    return;
+    const message = `${request.method} is not allowed on this path`;
+    return sendJson(response, 405, refusal(message, `use ${match.allowed.join(" or ")}`));
   }
   if (Number(request.headers["content-length"] ?? 0) > MAX_BODY_BYTES) throw bodyTooLarge();
   await answer(handlers, streams, match, request, response);

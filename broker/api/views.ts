@@ -48,9 +48,7 @@ function leaseView(
     pool: lease.pool,
     state: lease.state,
     owner: (isFloating(lease) ? reservedFor(ledger, lease.ip) : undefined) ?? describeLessee(lease),
-    ...(owner === undefined
-      ? {}
-      : { ownerParts: isOfGroup(lease) ? { kind: owner.kind } : ownerView(owner) }),
+    ...(owner === undefined ? {} : { ownerParts: isOfGroup(lease) ? { kind: owner.kind } : owner }),
     sequence: lease.sequence,
     since: lease.since + ahead,
     ...(lease.until === undefined ? {} : { until: lease.until + ahead }),
@@ -206,7 +204,7 @@ function offerView(offer: Offer, pool: Pool, ahead: Millis, portOf?: PortOf): Le
     pool: pool.name,
     state: "offered",
     owner: describeOwner(owner),
-    ownerParts: ownerView(owner),
+    ownerParts: owner,
     sequence: 0,
     since: offer.since + ahead,
     until: offer.until + ahead,
@@ -215,8 +213,4 @@ function offerView(offer: Offer, pool: Pool, ahead: Millis, portOf?: PortOf): Le
     port: portOf?.(offer.mac),
     routed: false,
   };
-}
-
-function ownerView(owner: Owner): NonNullable<LeaseAnswer["ownerParts"]> {
-  return { ...owner };
 }
