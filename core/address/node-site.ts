@@ -1,14 +1,8 @@
 // Checks floating addresses and source prefixes against the networks that a node knows.
 
 import { type Ip, ipToNumber } from "./address.ts";
-import {
-  type Prefix,
-  containsIp,
-  formatPrefix,
-  overlaps,
-  parsePrefix,
-  prefixLast,
-} from "./prefix.ts";
+import { UNROUTABLE } from "./node-subnet.ts";
+import { type Prefix, containsIp, formatPrefix, overlaps, prefixLast } from "./prefix.ts";
 import type { Pool } from "./range.ts";
 
 export interface NamedNetwork {
@@ -52,14 +46,9 @@ export const staticHostFault = (site: NodeSite, ip: Ip): string | undefined =>
   spareAddressFault(site, ip) ??
   (site.areSubnetsRouted ? undefined : "not routed to this node by the cloud");
 
-const SPECIAL = ["0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/3"];
-
 /** The network that a VM could impersonate if it sent from the prefix. Undefined if there is none. */
 export function sourceFault({ networks }: NodeSite, source: Prefix): string | undefined {
-  const special = SPECIAL.flatMap((text) => parsePrefix(text) ?? []).map((prefix) => ({
-    prefix,
-    what: "the special-purpose range",
-  }));
+  const special = UNROUTABLE.map((prefix) => ({ prefix, what: "the special-purpose range" }));
   const hit = [...networks, ...special].find(({ prefix }) => overlaps(prefix, source));
   return hit && `${hit.what} ${formatPrefix(hit.prefix)}`;
 }

@@ -7,7 +7,7 @@ const SHORTEST = 8;
 /** Gateway and one address beside network and broadcast. */
 const LONGEST = 30;
 /** This network, loopback, link-local, multicast and reserved (RFC 6890). */
-const UNROUTABLE = ["0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/3"].flatMap(
+export const UNROUTABLE = ["0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/3"].flatMap(
   (block) => parsePrefix(block) ?? [],
 );
 
