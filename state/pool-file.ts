@@ -4,6 +4,7 @@ import * as z from "zod/mini";
 import { PLATFORMS, type Platform } from "#core/platforms.ts";
 import { type Ip, parseIp } from "#core/address/address.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
+import { firstFew } from "#core/first-few.ts";
 import { subnetFault } from "#core/address/node-subnet.ts";
 import { containsIp, formatPrefix, parsePrefix, prefixSize } from "#core/address/prefix.ts";
 import { parseIpv6Prefix } from "#core/address/twin.ts";
@@ -262,12 +263,11 @@ function keepLongInteger(_key: string, value: unknown, context?: { source?: stri
 }
 
 function tell(issues: readonly z.core.$ZodIssue[]): string {
-  const told = issues.slice(0, MAX_FAULTS_TOLD).map((issue) => {
+  const told = issues.map((issue) => {
     const key = issue.path.join(".");
     return key === "" ? reasonOf(issue) : `${key}: ${reasonOf(issue)}`;
   });
-  const more = issues.length - told.length;
-  return told.join("; ") + (more > 0 ? `; and ${more} more` : "");
+  return firstFew(told, MAX_FAULTS_TOLD).join("; ");
 }
 
 function reasonOf(issue: z.core.$ZodIssue): string {

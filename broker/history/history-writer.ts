@@ -1,6 +1,7 @@
 // Queues history entries in memory and writes them in the background, so that no commit waits for the history.
 
 import { asError } from "#core/errors.ts";
+import { oneAtATime } from "#core/one-at-a-time.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import { TokenBuckets } from "#broker/dhcp/token-buckets.ts";
 import { type Retention, SegmentWriter, type Stream } from "./segments.ts";
@@ -40,7 +41,7 @@ export function createHistoryWriter(
     perSecond: allowance / (retention.maxAge / SECOND),
     keys: 8_192,
   });
-  let writing = Promise.resolve();
+  const inTurn = oneAtATime();
 
   async function write(): Promise<void> {
     for (const { queue, files } of Object.values(streams))
@@ -57,6 +58,6 @@ export function createHistoryWriter(
       if (queue.length < MAX_QUEUED) queue.push(entry);
       else lost(`more than ${MAX_QUEUED} entries wait for the disk`);
     },
-    flush: () => (writing = writing.then(write)),
+    flush: () => inTurn(write),
   };
 }

@@ -1,6 +1,7 @@
 // leases.json: written whole and atomically, read tolerantly, since the Go version and people write it too.
 
 import { createHash, hash } from "node:crypto";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { BrokerError, asError, toBrokerError } from "#core/errors.ts";
 import { FAR_EXPIRY } from "#core/limits.ts";
 import type { Mirror, MirrorEntry } from "#core/ports.ts";
@@ -30,6 +31,7 @@ export interface MirrorOptions {
 export function openMirror({ path, ahead, trouble }: MirrorOptions): Mirror {
   // What is asked for its digest is mostly written next: 65,536 rows are not made into text twice.
   let made: (Made & { readonly of: readonly MirrorEntry[] }) | undefined;
+  // Others are answered while the rows are made.
   const make = async (entries: readonly MirrorEntry[]): Promise<Made> =>
     made?.of === entries ? made : inSteps(makeText(moved(entries, ahead())), nextTurn);
   return {
@@ -91,9 +93,6 @@ function* makeText(entries: readonly MirrorEntry[]): Steps<Made> {
   }
   return { pieces, digest: digest.digest("hex") };
 }
-
-/** Others are answered while 65,536 rows are made. */
-const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 type Rows = ReturnType<typeof decodeMirror>;
 

@@ -3,6 +3,7 @@
 import type { Ip, Mac } from "#core/address/address.ts";
 import type { Difference } from "./difference.ts";
 import type { Finding } from "#core/events.ts";
+import { firstFew } from "#core/first-few.ts";
 import { type Lease, describeOwner, showsUse } from "#core/ledger/lease.ts";
 import { describeLessee, isFloating, neighbourOf } from "#core/ledger/static-lease.ts";
 import { isOfPool } from "#core/space/pool.ts";
@@ -144,9 +145,8 @@ function mirror({ mirror: { path, found, expected } }: Survey): Difference[] {
     (ip) => wanted.get(ip) !== has.get(ip),
   );
   if (wrong.length === 0) return [];
-  const told = wrong.slice(0, SHOWN).map((ip) => describeRow(ip, has.get(ip), wanted.get(ip)));
-  const more = wrong.length > SHOWN ? `; and ${wrong.length - SHOWN} more` : "";
-  return [{ kind, about: path, detail: `${told.join("; ")}${more}` }];
+  const told = wrong.map((ip) => describeRow(ip, has.get(ip), wanted.get(ip)));
+  return [{ kind, about: path, detail: firstFew(told, SHOWN).join("; ") }];
 }
 
 /** Expiries are compared by the second: the file has no finer ones. */
