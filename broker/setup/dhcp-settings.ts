@@ -19,7 +19,6 @@ export interface DhcpSettingsOptions {
   readonly served: Pick<Served, "recorded" | "config" | "onChange">;
   readonly mtu: Pick<BridgeMtu, "value" | "onChange">;
   readonly health: Pick<Health, "warn">;
-  readonly readResolvers?: () => readonly Ip[];
 }
 
 export interface FollowedDhcpSettings extends Disposable {
@@ -28,7 +27,7 @@ export interface FollowedDhcpSettings extends Disposable {
 }
 
 export function followDhcpSettings(options: DhcpSettingsOptions): FollowedDhcpSettings {
-  const { served, mtu, health, readResolvers = readHostResolvers } = options;
+  const { served, mtu, health } = options;
   const actions: ((settings: DhcpSettings) => void)[] = [];
   const usesHost = (): boolean => served.recorded.dnsServers.includes(HOST_RESOLVERS);
   let resolvers: readonly Ip[] = [];
@@ -46,7 +45,7 @@ export function followDhcpSettings(options: DhcpSettingsOptions): FollowedDhcpSe
   /** The last known resolvers stay while the host has none, as during a restart of its network. */
   function update(isChanged: boolean): void {
     clearTimeout(timer);
-    const found = usesHost() ? readResolvers() : [];
+    const found = usesHost() ? readHostResolvers() : [];
     if (usesHost()) timer = setTimeout(() => update(false), RESOLVER_PERIOD).unref();
     const isNew = found.length > 0 && found.join() !== resolvers.join();
     if (isNew) resolvers = found;

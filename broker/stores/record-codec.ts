@@ -6,8 +6,6 @@ import { readRow, rowOf } from "./record-row.ts";
 const utf8 = new TextDecoder("utf-8", { fatal: true });
 
 const VERSION = 1;
-/** One reader for each version that was ever written; it answers with today's record. */
-const readers: ReadonlyMap<number, typeof readRow> = new Map([[VERSION, readRow]]);
 
 /** `newer`: nothing is wrong with it, as far as can be told, but that a later release wrote it. */
 export type DecodedRecord =
@@ -32,13 +30,12 @@ export function decodeRecord(
   if (!Array.isArray(parsed)) return faulty("not a list that begins with a version");
   const row: readonly unknown[] = parsed;
   const [version] = row;
-  const read = typeof version === "number" ? readers.get(version) : undefined;
-  if (read === undefined) {
+  if (version !== VERSION) {
     const newer = Number.isInteger(version) && Number(version) > VERSION;
     return { fault: `record version ${JSON.stringify(version)} is not known here`, newer };
   }
-  const record = read(key.slice(0, key.indexOf(" ")), row);
-  if (record === undefined) return faulty(`not a record of version ${String(version)}`);
+  const record = readRow(key.slice(0, key.indexOf(" ")), row);
+  if (record === undefined) return faulty(`not a record of version ${VERSION}`);
   const expected: RecordKey = recordKey(record);
   return expected === key
     ? { record }
