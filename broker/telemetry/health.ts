@@ -1,6 +1,5 @@
 // How the broker is doing: whether it serves, what it found at start, and what is wrong now, as status and health checks tell it.
 
-import { BoundedMap } from "#core/bounded-map.ts";
 import type { LoadedLedger } from "#core/ports.ts";
 import type { NodeItem, StatusAnswer } from "#api/contract.ts";
 import type { Problem } from "#api/problems.ts";
@@ -8,8 +7,8 @@ import type { ExplainedLabel, Label } from "#core/problems/table.ts";
 import { ALLOCATE, type Verdict } from "#core/holdings/verdict.ts";
 import type { Report } from "#core/problems/row.ts";
 
-/** Warnings kept for `status`; the oldest give way. */
-const MAX_WARNINGS = 64;
+/** Failed items kept for `status`; the oldest give way. Labels need no limit, and many are registered only once. */
+const MAX_ITEMS = 64;
 
 /** A row of the table in `core/problems`, and the guest that it is about. */
 export type ProblemReport = Report & Pick<Problem, "ip" | "mac" | "port" | "name">;
@@ -28,10 +27,10 @@ export class Health {
   unwritableSince: string | undefined;
   ledger: Omit<LoadedLedger, "records"> = { condition: "missing" };
   setup: readonly NodeItem[] = [];
-  readonly #warnings = new BoundedMap<
+  readonly #warnings = new Map<
     string,
     { readonly label: Label; readonly warning: Warning<Reports | string> }
-  >(MAX_WARNINGS);
+  >();
 
   readonly #verdict: () => Verdict;
 
@@ -81,9 +80,13 @@ export class Health {
   setItem(item: string, why?: string): void {
     if (why === undefined) this.#warnings.delete(item);
     else this.#put(item, "setup", why);
+    const items = [...this.#warnings].filter(([about, { label }]) => about !== label);
+    for (const [oldest] of items.slice(0, -MAX_ITEMS)) this.#warnings.delete(oldest);
   }
 
   #put(about: string, label: Label, warning: Warning<Reports | string>): void {
+    // The newest comes last.
+    this.#warnings.delete(about);
     this.#warnings.set(about, { label, warning });
   }
 
