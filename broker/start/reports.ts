@@ -6,7 +6,7 @@ import type { Problem } from "#api/problems.ts";
 import { poolView } from "#broker/api/views.ts";
 import { howToEnlarge } from "#broker/addresses/new-block.ts";
 import { identityOf } from "#broker/setup/node-pool.ts";
-import { observe } from "#broker/telemetry/metric-sources.ts";
+import type { Observed } from "#broker/telemetry/metrics.ts";
 import { type ProblemSources, listProblems } from "#broker/telemetry/problems.ts";
 import { unacceptedOffers, watchRefusals } from "#broker/telemetry/refusals.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
@@ -61,22 +61,34 @@ async function diskOf(folder: string): Promise<ProblemSources["disk"]> {
   return found?.blocks ? { folder, freeBytes: found.bavail * found.bsize } : undefined;
 }
 
-export const gaugesOf = (
+export function gaugesOf(
   { since, clock, services, served, pool, health }: Host,
   { dhcp, cluster }: Reporting,
-): ReturnType<typeof observe> =>
-  observe({
+): Observed {
+  const { ledger } = services;
+  const { name, free, offered, leased, cooling, quarantined, reserved, blocks } = poolView(
+    ledger,
+    pool,
+  );
+  const states = { free, offered, leased, cooling, quarantined };
+  let activeGuestLeases = 0;
+  for (const { state, owner } of ledger.leases())
+    if (state === "leased" && owner?.kind === "guest") activeGuestLeases++;
+  return {
     since: since + clock.ahead(),
     isGrowing: provisioningOf(served.recorded)?.growing === true,
-    ledger: services.ledger,
-    pool: poolView(services.ledger, pool),
-    dhcp: dhcp.server.counters,
+    pools: [{ pool: name, states: { ...states, ...(reserved !== undefined && { reserved }) } }],
+    blocks: 1 + (blocks?.length ?? 0),
+    activeGuestLeases,
+    dhcpReceived: dhcp.server.counters.received,
+    dhcpDropped: dhcp.server.counters.dropped,
     spoolDepth: services.spoolDepth(),
     serving: health.unfit === undefined,
     warnings: health.warned(),
     rogueServers: dhcp.rogues.servers().length,
     cluster: cluster.membership?.view(),
-  });
+  };
+}
 
 export async function reportOf(
   host: Host,

@@ -153,8 +153,14 @@ export function createMetrics(lostLogLines: () => number = () => 0): Metrics {
   };
 }
 
-function registerGauges(registry: Registry, source: () => Observed): void {
+function registerGauges(registry: Registry, observe: () => Observed): void {
   const registers = [registry];
+  let latest: Observed | undefined;
+  /** A reading visits every lease. A scrape collects all gauges in one turn, so they share one. */
+  function source(): Observed {
+    if (latest === undefined) queueMicrotask(() => (latest = undefined));
+    return (latest ??= observe());
+  }
   const plain = (name: string, help: string, read: (observed: Observed) => number) =>
     new Gauge({
       name,
@@ -197,7 +203,7 @@ function registerGauges(registry: Registry, source: () => Observed): void {
   plain("cocoon_net_serving", "1 while pods and VMs can be served.", ({ serving }) =>
     serving ? 1 : 0,
   );
-  if (source().cluster !== undefined) {
+  if (observe().cluster !== undefined) {
     plain(
       "cocoon_net_cluster_member",
       "1 while the node is a member of its cluster.",

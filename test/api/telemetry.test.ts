@@ -157,6 +157,17 @@ describe("the metrics", () => {
       expect(text).toContain(`cocoon_net_cluster_${line}\n`);
   });
 
+  test("count the leases once for each scrape", async () => {
+    const metrics = createMetrics();
+    let readings = 0;
+    metrics.observe(() => ({ ...observed, spoolDepth: ++readings }));
+    const before = readings;
+    for (const scrape of [1, 2]) {
+      expect(await metrics.text()).toContain(`cocoon_net_spool_depth ${before + scrape}\n`);
+      expect(readings).toBe(before + scrape);
+    }
+  });
+
   test("keep the Go version's names and add ours", async () => {
     const metrics = createMetrics();
     metrics.observe(() => ({
