@@ -32,7 +32,7 @@ export interface Holders {
  * guests whose time is up or who do not answer. A ledger that cannot be trusted is a line of its own.
  */
 export async function holdersOf(
-  { ledgerPath, bridge }: Config,
+  { ledgerPath, bridge }: Pick<Config, "ledgerPath" | "bridge">,
   pool: PoolFile | undefined,
 ): Promise<Holders> {
   const { ledger } = await readLedger(ledgerPath);

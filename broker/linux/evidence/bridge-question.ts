@@ -1,6 +1,7 @@
 // Who answers for an address on the bridge, asked as the gateway.
 
 import type { Ip, Mac } from "#core/address/address.ts";
+import { sharedRun } from "#core/shared-run.ts";
 import { interfaceIndex } from "#broker/linux/libc.ts";
 import type { Netlink } from "#broker/linux/netlink/netlink.ts";
 import { macOfLink } from "#broker/linux/nic-names.ts";
@@ -17,12 +18,17 @@ export interface BridgeQuestionOptions {
 export type BridgeQuestion = (wanted: Ip) => Promise<Mac | undefined>;
 
 /** Of the bridge as it is at each question: nobody answers where there is none. */
-export const bridgeQuestion =
-  ({ netlink, bridge, gatewayOf }: BridgeQuestionOptions): BridgeQuestion =>
-  async (wanted) => {
+export function bridgeQuestion(options: BridgeQuestionOptions): BridgeQuestion {
+  const { netlink, bridge, gatewayOf } = options;
+  let own: { readonly link: number; readonly mac: Mac } | undefined;
+  // Teardown asks for hundreds of addresses at once, and only a few netlink dumps may wait.
+  const readBridge = sharedRun(async () => {
     const link = interfaceIndex(bridge);
     const mac = link === undefined ? undefined : await macOfLink(netlink, link);
-    return link === undefined || mac === undefined
-      ? undefined
-      : whoHas({ link, mac, wanted, sender: gatewayOf(wanted) });
+    own = link === undefined || mac === undefined ? undefined : { link, mac };
+  });
+  return async (wanted) => {
+    await readBridge();
+    return own && whoHas({ ...own, wanted, sender: gatewayOf(wanted) });
   };
+}
