@@ -1,6 +1,6 @@
 // What node set-up remembers between runs: one small file in the state folder, replaced whole.
 
-import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeSync } from "node:fs";
+import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import * as z from "zod/mini";
 import { parseMac } from "#core/address/address.ts";
@@ -93,13 +93,7 @@ const isSettingName = (key: string): boolean =>
 
 function replace(path: string, content: string): void {
   const temporary = `${path}.new`;
-  const file = openSync(temporary, "w", 0o600);
-  try {
-    writeSync(file, content);
-    fsyncSync(file);
-  } finally {
-    closeSync(file);
-  }
+  writeFileSync(temporary, content, { mode: 0o600, flush: true });
   renameSync(temporary, path);
   syncFolder(dirname(path));
 }
