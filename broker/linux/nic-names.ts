@@ -9,11 +9,6 @@ import type { Netlink } from "#broker/linux/netlink/netlink.ts";
  * Names by MAC; of several with one MAC the first that was made, since a VLAN comes after its card. Bridges, taps and the
  * like are in it too: only a MAC that is known to be a card's says something.
  */
-export async function nicsByMac(netlink: Netlink): Promise<ReadonlyMap<Mac, string>> {
-  return namesByMac(await netlink.dump(messageType.getLink, everyLink(), readLink));
-}
-
-/** The same for links that were read already. */
 export const namesByMac = (
   links: readonly Pick<LinkEntry, "index" | "mac" | "name">[],
 ): ReadonlyMap<Mac, string> =>

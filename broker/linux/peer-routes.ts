@@ -142,9 +142,7 @@ export function openPeerRoutePort(
         ...change("add", prefixes, announced),
         ...change("delete", announced, prefixes),
       ];
-      return (changes.length === 0 ? [] : await netlink.request(changes)).flatMap(
-        (error) => error ?? [],
-      );
+      return (await netlink.request(changes)).flatMap((error) => error ?? []);
     },
     echo: sendEchoes,
     proxy: proxyKeeper(netlink),

@@ -10,9 +10,9 @@ import {
   messageType,
 } from "#broker/linux/netlink/netlink-codec.ts";
 import type { Netlink } from "#broker/linux/netlink/netlink.ts";
+import { everyEntry } from "#broker/linux/netlink/policy-codec.ts";
 import {
   ROUTE_PROTOCOL,
-  everyIpv4Entry,
   nda,
   neighbourBody,
   readNeighbour,
@@ -27,7 +27,7 @@ type Entry = { readonly ip: Ip; readonly link: number };
 export const proxyKeeper =
   (netlink: Netlink): PeerRoutePort["proxy"] =>
   async (ips, nics) => {
-    const everyProxy = everyIpv4Entry().fill(PROXY, FLAGS, FLAGS + 1);
+    const everyProxy = everyEntry(4).fill(PROXY, FLAGS, FLAGS + 1);
     const standing = await netlink.dump(messageType.getNeighbour, everyProxy, readNeighbour);
     const links = ips.length === 0 ? [] : await openLinks(netlink).observe();
     const wanted = links
@@ -38,7 +38,7 @@ export const proxyKeeper =
       ...notIn(standing, wanted).map((entry) => request("add", entry)),
       ...notIn(wanted, ours).map((entry) => request("delete", entry)),
     ];
-    const answers = changes.length === 0 ? [] : await netlink.request(changes);
+    const answers = await netlink.request(changes);
     return answers.filter((error) => error !== undefined);
   };
 

@@ -40,7 +40,6 @@ export function openSourceRoutes(netlink: Netlink, bridge: string): SourceRouteP
       };
     },
     async apply({ add, remove }) {
-      if (add.length + remove.length === 0) return undefined;
       const answers = await netlink.request([
         ...remove.map((route) => request("delete", route)),
         ...add.map((route) => request("add", route)),

@@ -26,6 +26,7 @@ import { NetlinkError, errno } from "#broker/linux/netlink/netlink-error.ts";
 import type { Netlink } from "#broker/linux/netlink/netlink.ts";
 import { macOfLink } from "./nic-names.ts";
 import {
+  everyEntry,
   readPrefixRoute,
   readRule,
   routeRequest,
@@ -35,7 +36,6 @@ import {
   LOCAL_TABLE,
   ROUTE_PROTOCOL,
   deleteNeighbour,
-  everyIpv4Entry,
   nda,
   neighbourState,
   readNeighbour,
@@ -53,13 +53,9 @@ const isOurTable = (table: number): boolean =>
 export function openUplinkRoutes(netlink: Netlink): UplinkPort {
   return {
     async observe() {
-      const routes = await netlink.dump(messageType.getRoute, everyIpv4Entry(), readPrefixRoute);
-      const neighbours = await netlink.dump(
-        messageType.getNeighbour,
-        everyIpv4Entry(),
-        readNeighbour,
-      );
-      const rules = await netlink.dump(messageType.getRule, everyIpv4Entry(), readRule);
+      const routes = await netlink.dump(messageType.getRoute, everyEntry(4), readPrefixRoute);
+      const neighbours = await netlink.dump(messageType.getNeighbour, everyEntry(4), readNeighbour);
+      const rules = await netlink.dump(messageType.getRule, everyEntry(4), readRule);
       return {
         rules: rules.flatMap(({ ours, source, inputLink = "", table }) =>
           ours && isOurTable(table) && source !== undefined ? { source, inputLink, table } : [],

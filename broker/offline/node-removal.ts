@@ -1,8 +1,9 @@
 // One-off work on the node for commands that run without the broker: what teardown would take away, and taking it away.
 
+import { openLinks } from "#broker/linux/links.ts";
 import { smallestMtu } from "#broker/linux/mtu.ts";
 import { openNetlink } from "#broker/linux/netlink/netlink.ts";
-import { nicsByMac } from "#broker/linux/nic-names.ts";
+import { namesByMac } from "#broker/linux/nic-names.ts";
 import { openNodePorts } from "#broker/linux/node-ports.ts";
 import { openPeerRoutePort } from "#broker/linux/peer-routes.ts";
 import type { PeerRoutePort } from "#broker/peers/peer-routes.ts";
@@ -94,7 +95,7 @@ async function withNode<Outcome>(
   work: (node: Node) => Promise<Outcome>,
 ): Promise<Outcome> {
   await using netlink = openNetlink();
-  const file = await withNicNames(pool, () => nicsByMac(netlink));
+  const file = await withNicNames(pool, async () => namesByMac(await openLinks(netlink).observe()));
   const mtu = await smallestMtu([file.primaryNIC, ...file.secondaryNICs]);
   // Awaited here: the sockets are closed on the way out.
   return await work({

@@ -6,7 +6,8 @@ import { openNetlink } from "#broker/linux/netlink/netlink.ts";
 import { REQUEST_QUEUE_LIMIT } from "#broker/linux/netlink/netlink-changes.ts";
 import { interfaceIndex } from "#broker/linux/libc.ts";
 import { messageType } from "#broker/linux/netlink/netlink-codec.ts";
-import { addRoute, everyIpv4Entry, readRoute } from "#broker/linux/netlink/route-codec.ts";
+import { everyEntry } from "#broker/linux/netlink/policy-codec.ts";
+import { addRoute, readRoute } from "#broker/linux/netlink/route-codec.ts";
 import { openRouteTable } from "#broker/linux/route-table.ts";
 import { type Subject, routeTableContract } from "#test/contract/route-table.ts";
 import { fakeRouteTable } from "#test/kit/fake-route-table.ts";
@@ -150,8 +151,7 @@ it("reads a long table whole after a reader has thrown, and refuses a dump that 
   const link = interfaceIndex("cni0") ?? 0;
   const ips = Array.from({ length: 5_000 }, (_, at) => ipv4FromUint(0x0a200000 + at));
   await netlink.request(ips.map((one) => addRoute(one, link)));
-  const dump = (read: typeof readRoute) =>
-    netlink.dump(messageType.getRoute, everyIpv4Entry(), read);
+  const dump = (read: typeof readRoute) => netlink.dump(messageType.getRoute, everyEntry(4), read);
   const failing = dump(() => {
     throw new Error("bad reader");
   });

@@ -5,7 +5,8 @@ import { type Mac, ip, parseMac } from "#core/address/address.ts";
 import { whoHas } from "#broker/linux/packets/arp-probe.ts";
 import { interfaceIndex } from "#broker/linux/libc.ts";
 import { openNetlink } from "#broker/linux/netlink/netlink.ts";
-import { macOfLink, nicsByMac } from "#broker/linux/nic-names.ts";
+import { openLinks } from "#broker/linux/links.ts";
+import { macOfLink, namesByMac } from "#broker/linux/nic-names.ts";
 import { openUplinkRoutes } from "#broker/linux/uplink-routes.ts";
 import { type UplinkChange, describeUplinkChange } from "#broker/node/uplinks.ts";
 import type { Keeper } from "#broker/keeper.ts";
@@ -68,7 +69,7 @@ function keep(attached = attachments): { keeper: Keeper; seen: Seen; start: () =
     network: () => ({ bridge: "cni0", subnets: [prefix(SUBNET)], vpcCidrs: [prefix(VPC)] }),
     attachments: () => attached,
     port: openUplinkRoutes(netlink),
-    nicsByMac: () => nicsByMac(netlink),
+    nicsByMac: async () => namesByMac(await openLinks(netlink).observe()),
     indexOf: interfaceIndex,
     now: () => Date.now(),
     onChange: (changes) => seen.changes.push(...changes),

@@ -7,6 +7,7 @@ import {
   eachAttribute,
   flag,
   nested,
+  readAttributes,
   writeMessage,
 } from "#broker/linux/netlink/netlink-codec.ts";
 
@@ -51,13 +52,8 @@ export function deleteRequest(body: Buffer): Buffer {
 }
 
 /** The number of entries in the answer to a `count` request. */
-export function readCount(body: Buffer): number | undefined {
-  let count: number | undefined;
-  eachAttribute(body, EVERY_FAMILY.length, body.length, (type, start) => {
-    if (type === CTA_STATS_GLOBAL_ENTRIES) count = body.readUInt32BE(start);
-  });
-  return count;
-}
+export const readCount = (body: Buffer): number | undefined =>
+  readAttributes(body, EVERY_FAMILY.length).get(CTA_STATS_GLOBAL_ENTRIES)?.readUInt32BE(0);
 
 function readTuple(bytes: Buffer, from: number, to: number): FlowTuple | undefined {
   let source: Ip | undefined;

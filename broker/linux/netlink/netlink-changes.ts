@@ -64,8 +64,8 @@ export class NetlinkChanges {
       this.#socket.exchange(this.#encode(window), ({ type, sequence, body }) => {
         const request = window[sequence];
         if (type !== messageType.error || request === undefined) return;
-        const code = body.readInt32LE(0);
-        if (code !== 0) answers[first + sequence] = new NetlinkError(-code, request.what);
+        const code = Math.abs(body.readInt32LE(0));
+        if (code !== 0) answers[first + sequence] = new NetlinkError(code, request.what);
         isAnswered = sequence === window.length - 1;
       });
       if (!isAnswered) throw new Error("the kernel's answer was lost");

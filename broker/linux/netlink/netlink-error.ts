@@ -8,7 +8,7 @@ export class NetlinkError extends Error {
   readonly code: string;
 
   constructor(errno: number, what: string) {
-    const code = errnoName(errno);
+    const code = getSystemErrorName(-errno);
     // Tens of thousands come at a time, all from the one place where answers arrive: a trace costs more than all else.
     const traced = Error.stackTraceLimit;
     Error.stackTraceLimit = 0;
@@ -37,11 +37,3 @@ export const errno = {
   noBuffer: 105,
   hostUnreachable: 113,
 } as const;
-
-function errnoName(number: number): string {
-  try {
-    return getSystemErrorName(-number);
-  } catch {
-    return `errno ${number}`;
-  }
-}

@@ -138,7 +138,6 @@ export const nothing: NetlinkRequest = {
 export const familyOnly = (family: number): Buffer => Buffer.alloc(FIXED_BYTES).fill(family, 0, 1);
 export const everyRoute = (): Buffer => familyOnly(0);
 export const everyNeighbour = (): Buffer => familyOnly(0);
-export const everyIpv4Entry = (): Buffer => familyOnly(AF_INET);
 
 /** Asks for the entry that a packet to the address would use, as it stands in the table (RTM_F_FIB_MATCH). */
 export function routeTowards(ip: Ip): Buffer {
