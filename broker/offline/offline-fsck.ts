@@ -1,7 +1,6 @@
 // fsck while no broker runs: its files against the kernel, read only. It composes what startBroker composes, without the writer.
 
-import { join } from "node:path";
-import { existsSync, readdirSync } from "node:fs";
+import { existsSync } from "node:fs";
 import type { Difference } from "#core/fsck/difference.ts";
 import { parseClock } from "#core/decide/clock-step.ts";
 import { Ledger } from "#core/ledger/ledger.ts";
@@ -19,7 +18,7 @@ import { systemClock } from "#service/system-clock.ts";
 import type { FsckAnswer } from "#api/contract.ts";
 import { readLedger } from "#broker/stores/ledger-reading.ts";
 import { openMirror } from "#broker/stores/mirror-file.ts";
-import { readLeftovers } from "#broker/stores/spool.ts";
+import { openSpool, readLeftovers } from "#broker/stores/spool.ts";
 import type { Config } from "#config/load.ts";
 import { answerOf } from "#broker/reconcile/fsck.ts";
 import { poolOf, readServedPool } from "#broker/setup/node-pool.ts";
@@ -38,7 +37,7 @@ export async function fsckOffline(
   tell: (text: string) => void,
 ): Promise<FsckAnswer> {
   const served = await readServedPool(config.poolFile);
-  using _lock = takeInstanceLock(join(config.stateDir, "broker.lock"));
+  using _lock = takeInstanceLock(config.brokerLockPath);
   const { ledger: loaded } = await readLedger(config.ledgerPath);
   const ledger = new Ledger();
   ledger.fill(loaded.records.toSorted((one, other) => ageOf(one) - ageOf(other)));
@@ -91,12 +90,7 @@ function clockOf(ledger: Ledger, bootId: string): SteadyClock {
 function spoolOf(folder: string) {
   const there = () => existsSync(folder);
   return {
-    list: async () =>
-      there()
-        ? readdirSync(folder)
-            .filter((name) => name.endsWith(".json"))
-            .toSorted()
-        : [],
+    list: async () => (there() ? openSpool(folder).list() : []),
     leftovers: async () => (there() ? readLeftovers(folder) : { rejected: [], stale: [] }),
   };
 }
