@@ -3,6 +3,7 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { globSync, lstatSync, mkdirSync, readlinkSync, realpathSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
+import { readElf } from "./symbol-versions.ts";
 
 export interface DebianSystem {
   readonly architecture: "amd64" | "arm64";
@@ -87,11 +88,7 @@ export function fileOf(system: DebianSystem, path: string): string {
 export function librariesOf(system: DebianSystem, files: readonly string[]): readonly string[] {
   const found = new Set<string>();
   for (let next = files; next.length > 0;) {
-    const text = execFileSync("readelf", ["--wide", "--dynamic", "--segments", ...next], {
-      encoding: "utf8",
-      env: { ...process.env, LC_ALL: "C" },
-      maxBuffer: 2 ** 26,
-    });
+    const text = readElf(["--dynamic", "--segments", ...next]);
     const needed = (text.match(/(?<=Shared library: \[|program interpreter: )[^\]]+/g) ?? [])
       .map((name) => resolve("/lib", system.triplet, name))
       .filter((path) => !found.has(path) && found.add(path));

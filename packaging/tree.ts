@@ -109,13 +109,9 @@ export function layOutFolder(folder: string, target = AMD64): void {
 
 /** Every ELF file below `folder` with the symbol versions it needs. */
 export function foldersElves(folder: string): [file: string, needs: string[]][] {
-  return readdirSync(folder, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile())
-    .map((entry) => join(entry.parentPath, entry.name))
-    .flatMap((path): [string, string[]][] => {
-      const file = readFileSync(path);
-      return isElf(file) ? [[path.slice(folder.length + 1), versionNeeds(file)]] : [];
-    });
+  return filesBelow(folder)
+    .filter((name) => isElf(readFileSync(join(folder, name))))
+    .map((name) => [name, versionNeeds(join(folder, name))]);
 }
 
 /** Writes a file with exactly this mode, whatever the umask; its folders are made 0755. */

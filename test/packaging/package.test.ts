@@ -80,7 +80,7 @@ describe("glibc 2.28 and later", () => {
   });
 
   test("refuses what is no ELF file", () => {
-    expect(() => versionNeeds(Buffer.alloc(100))).toThrow("not a 64-bit little-endian ELF file");
+    expect(() => versionNeeds(made.archive)).toThrow("Not an ELF file");
     expect(compareVersions(NEWEST_ALLOWED["GLIBC"] ?? "", "2.28")).toBe(0);
   });
 });
