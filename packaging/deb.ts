@@ -10,7 +10,7 @@ import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { AMD64, type Architecture } from "./architectures.ts";
 import { NEWEST_ALLOWED } from "./symbol-versions.ts";
-import { copyTo, filesBelow, put, setTimes, writeFileList } from "./tree.ts";
+import { filesBelow, put, setTimes, writeFileList } from "./tree.ts";
 
 export const PRIVATE_FOLDER = "usr/lib/cocoon-net";
 
@@ -32,7 +32,7 @@ export function buildDeb(
   put(join(root, "DEBIAN/control"), control(version, installedKib(root), target), 0o644);
   put(join(root, "DEBIAN/md5sums"), checksums(root), 0o644);
   for (const script of ["postinst", "prerm"]) {
-    copyTo(join(import.meta.dirname, script), join(root, "DEBIAN", script), 0o755);
+    put(join(root, "DEBIAN", script), readFileSync(join(import.meta.dirname, script)), 0o755);
   }
   setTimes(root, seconds);
   execFileSync("dpkg-deb", ["--root-owner-group", "-Zzstd", "-z9", "--build", root, file], {

@@ -1,10 +1,10 @@
 // What both images contain: the package's folder, and files of a Debian system with their libraries and licences.
 
-import { cpSync, existsSync } from "node:fs";
+import { cpSync, existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { BUILD_MACHINE, type DebianSystem, fileOf, librariesOf } from "./debian-system.ts";
 import { sourceCommit } from "./source-commit.ts";
-import { copyTo, foldersElves } from "./tree.ts";
+import { foldersElves, put } from "./tree.ts";
 
 export const PLACE = "/usr/lib/cocoon-net";
 
@@ -34,10 +34,10 @@ export function layOutImage(
     ...programs.map((path) => fileOf(system, path)),
   ];
   const files = [...new Set([...programs, ...librariesOf(system, linked)])];
-  for (const file of files) copyTo(fileOf(system, file), join(root, file), 0o755);
+  for (const file of files) put(join(root, file), readFileSync(fileOf(system, file)), 0o755);
   for (const name of system.packagesOf(files)) {
     const licence = `/usr/share/doc/${name}/copyright`;
     const source = join(system.root, licence);
-    if (existsSync(source)) copyTo(source, join(root, licence), 0o644);
+    if (existsSync(source)) put(join(root, licence), readFileSync(source), 0o644);
   }
 }

@@ -22,8 +22,6 @@ export const shippedModules = ({
 });
 
 const ALWAYS = ["package.json", "{LICENSE,LICENCE,COPYING,COPYRIGHT}*"];
-/** What stands in those folders beside what is needed. */
-const NEVER = /(^|\/)(rollup\.config\.js|test-worker\.js|cnoke\.cjs)$/;
 
 /** The path in the package and the source of every shipped file. Throws when a pattern that names one file finds none. */
 export function shippedModuleFiles(target: Architecture): [name: string, source: string][] {
@@ -36,9 +34,10 @@ export function shippedModuleFiles(target: Architecture): [name: string, source:
           `${join(cwd, pattern)} is missing; run test/setup/npm.sh, and if it still is, the package's layout has changed: mend packaging/modules.ts`,
         );
       }
-      return found
-        .filter((file) => !NEVER.test(file))
-        .map((file): [string, string] => [join("node_modules", name, file), join(cwd, file)]);
+      return found.map((file): [string, string] => [
+        join("node_modules", name, file),
+        join(cwd, file),
+      ]);
     }),
   );
 }

@@ -2,7 +2,6 @@
 
 import {
   chmodSync,
-  copyFileSync,
   existsSync,
   lutimesSync,
   mkdirSync,
@@ -131,11 +130,4 @@ export function setTimes(folder: string, seconds: number): void {
   }
   chmodSync(folder, 0o755);
   lutimesSync(folder, seconds, seconds);
-}
-
-/** Copies a file of the folder to another place of the package. */
-export function copyTo(source: string, target: string, mode: number): void {
-  mkdirSync(dirname(target), { recursive: true, mode: 0o755 });
-  copyFileSync(source, target);
-  chmodSync(target, mode);
 }
