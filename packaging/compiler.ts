@@ -1,5 +1,5 @@
 // Which C compiler makes the plugin: one whose C library starts a process with little work, where there is one.
-import { execFileSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 
 /**
  * glibc asks the processor for its features at each start, and in a virtual machine each of these questions is one to the
@@ -13,11 +13,5 @@ export function cCompiler(): string | undefined {
   return (wanted === undefined ? COMPILERS : [wanted]).find(runs);
 }
 
-function runs(compiler: string): boolean {
-  try {
-    execFileSync(compiler, ["--version"], { stdio: "ignore" });
-    return true;
-  } catch {
-    return false;
-  }
-}
+const runs = (compiler: string): boolean =>
+  compiler !== "" && spawnSync(compiler, ["--version"], { stdio: "ignore" }).status === 0;

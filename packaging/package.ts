@@ -1,6 +1,6 @@
 // Makes both archives, the .deb, the image and SHA256SUMS in dist out of what `make build` left; same input, same bytes.
 
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { mkdtempDisposableSync, readFileSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -96,15 +96,9 @@ function sourceDate(): number {
 }
 
 function commitDate(): string {
-  try {
-    return execFileSync("git", ["log", "-1", "--format=%ct"], {
-      cwd: ROOT,
-      encoding: "utf8",
-      stdio: ["ignore", "pipe", "ignore"],
-    }).trim();
-  } catch {
-    return "";
-  }
+  const words = ["log", "-1", "--format=%ct"];
+  const { status, stdout } = spawnSync("git", words, { cwd: ROOT, encoding: "utf8" });
+  return status === 0 ? stdout.trim() : "";
 }
 
 /** GNU tar in its own order, without owners and without gzip's time stamp. */
