@@ -1,11 +1,11 @@
 // cocoon-net cluster: the ranges that nodes get their blocks from, and the settings that all of them share.
 
-import { Command, InvalidArgumentError, Option } from "commander";
+import { Command, Option } from "commander";
 import { formatPrefix } from "#core/address/prefix.ts";
 import { parseIpv6Prefix } from "#core/address/twin.ts";
 import { RECLAIM_MODES, type Thresholds, USUAL_THRESHOLDS } from "#core/cluster/reclaim-rules.ts";
 import { BrokerError } from "#core/errors.ts";
-import { PLATFORMS, type Platform } from "#core/platforms.ts";
+import { PLATFORMS } from "#core/platforms.ts";
 import { parsePrefixLength, parseSeconds } from "#core/written-values.ts";
 import type { Context } from "#cli/context.ts";
 import { outputOption } from "#cli/output.ts";
@@ -40,9 +40,9 @@ const withSettings = (command: Command): Command =>
       )
       .addOption(prefixesOption("reserve", "blocks of these ranges that no node gets; '' for none"))
       .addOption(
-        new Option("--platform <name>", "where the nodes run; local: in no cloud")
-          .choices(PLATFORMS)
-          .argParser(platformOf),
+        new Option("--platform <name>", "where the nodes run; local: in no cloud").choices(
+          PLATFORMS,
+        ),
       )
       .addOption(
         new Option(
@@ -147,12 +147,6 @@ function lengthOf(text: string): number {
 function ipv6PrefixOf(text: string): string {
   const prefix = parseIpv6Prefix(text);
   return typeof prefix === "string" ? text : formatPrefix(prefix);
-}
-
-function platformOf(text: string): Platform {
-  const platform = PLATFORMS.find((name) => name === text.toLowerCase());
-  if (platform !== undefined) return platform;
-  throw new InvalidArgumentError(`Allowed choices are ${PLATFORMS.join(", ")}.`);
 }
 
 const MAX_SECONDS = 9_999_999;
