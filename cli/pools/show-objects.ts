@@ -4,7 +4,7 @@ import type { Command } from "commander";
 import type { ObjectsClient, Selection } from "#api/objects-client.ts";
 import { type ServedKind, kindNamed } from "#api/served-kinds.ts";
 import type { Context } from "#cli/context.ts";
-import { isForPrograms, showAnswer } from "#cli/output.ts";
+import { isForPrograms, isWide, showAnswer } from "#cli/output.ts";
 import { formatTable } from "#cli/text-table.ts";
 import { connect } from "./connect.ts";
 import { followObjects } from "./follow-objects.ts";
@@ -36,33 +36,19 @@ export async function showObjects(
     labels: options.selector,
   };
   if (options.watch === true) return followObjects(context, command, client, selection);
-  const read = isForPrograms(command) ? readObjects : readTable;
-  const { data, words } = await context.terminal.progress(`reading ${kind.plural}`, () =>
-    read(client, selection),
-  );
-  await showAnswer(context, command, data, words);
+  const reading = `reading ${kind.plural}`;
+  if (isForPrograms(command)) {
+    const data = await context.terminal.progress(reading, () => readObjects(client, selection));
+    return showAnswer(context, command, data, () => "");
+  }
+  const table = await context.terminal.progress(reading, () => client.table(selection));
+  const { header, rows } = tableText(table, selection, isWide(command));
+  context.terminal.out(formatTable(header, rows));
 }
 
-interface Answer {
-  readonly data?: unknown;
-  readonly words: (wide: boolean) => string;
-}
-
-async function readTable(client: ObjectsClient, selection: Selection): Promise<Answer> {
-  const table = await client.table(selection);
-  return {
-    words(wide) {
-      const { header, rows } = tableText(table, selection, wide);
-      return formatTable(header, rows);
-    },
-  };
-}
-
-async function readObjects(client: ObjectsClient, selection: Selection): Promise<Answer> {
+async function readObjects(client: ObjectsClient, selection: Selection): Promise<object> {
   const { kind, namespace = "", name } = selection;
-  const data =
-    name === undefined
-      ? listOf(await client.list(selection))
-      : forPrograms(await client.find({ kind, namespace, name }));
-  return { data, words: () => "" };
+  return name === undefined
+    ? listOf(await client.list(selection))
+    : forPrograms(await client.find({ kind, namespace, name }));
 }
