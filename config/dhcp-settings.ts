@@ -10,7 +10,7 @@ import {
   parseOption,
   parseRoute,
 } from "#core/dhcp-values.ts";
-import { addressText, listOf } from "./value-kinds.ts";
+import { addressText, fileOnly, listOf } from "./value-kinds.ts";
 
 export const dnsServer = addressText.check(
   z.refine(
@@ -37,63 +37,50 @@ const keyedList = (parse: (text: string) => object | string, key: string) =>
     ),
   );
 
-const usedBy = ["daemon"] as const;
-
 /** The header's field has 128 bytes and ends with a zero. */
 const bootFile = z
   .string()
   .check(z.regex(/^[ -~]{1,127}$/, "is not 1 to 127 printable ASCII characters"));
 
 const bootFileOf = (client: string, meaning: string, fallback: string, schema = bootFile) =>
-  ({
-    key: `dhcp.bootFiles.${client}`,
-    kind: "text",
-    schema: z.optional(schema),
-    meaning,
-    fallback,
-    usedBy,
-  }) as const;
+  fileOnly("text", `dhcp.bootFiles.${client}`, z.optional(schema), meaning, fallback);
 
 export const dhcpSettings = {
-  dhcpRoutes: {
-    key: "dhcp.routes",
-    kind: "list",
-    schema: z._default(
+  dhcpRoutes: fileOnly(
+    "list",
+    "dhcp.routes",
+    z._default(
       keyedList(parseRoute, "destination").check(
         z.maxLength(MAX_ROUTES, `has more than ${MAX_ROUTES} routes`),
       ),
       [],
     ),
-    meaning: "Routes for DHCP clients (options 121 and 249), each as `CIDR` or `CIDR=ROUTER`.",
-    usedBy,
-  },
-  dhcpOptions: {
-    key: "dhcp.options",
-    kind: "list",
-    schema: z._default(keyedList(parseOption, "code"), []),
-    meaning: "Further options for DHCP clients that request them, each as `CODE=TYPE:VALUE`.",
-    usedBy,
-  },
-  dhcpBootServer: {
-    key: "dhcp.bootServer",
-    kind: "text",
-    schema: z.optional(
+    "Routes for DHCP clients (options 121 and 249), each as `CIDR` or `CIDR=ROUTER`.",
+  ),
+  dhcpOptions: fileOnly(
+    "list",
+    "dhcp.options",
+    z._default(keyedList(parseOption, "code"), []),
+    "Further options for DHCP clients that request them, each as `CODE=TYPE:VALUE`.",
+  ),
+  dhcpBootServer: fileOnly(
+    "text",
+    "dhcp.bootServer",
+    z.optional(
       addressText.check(
         z.refine((text) => parseIpv4(text) !== undefined, "is not an IPv4 address"),
       ),
     ),
-    meaning: "TFTP server for network boot (next server, option 66).",
-    fallback: "the gateway",
-    usedBy,
-  },
-  dhcpBootFile: {
-    key: "dhcp.bootFile",
-    kind: "text",
-    schema: z.optional(bootFile),
-    meaning: "File or URL for network boot (boot file name, option 67).",
-    fallback: "none",
-    usedBy,
-  },
+    "TFTP server for network boot (next server, option 66).",
+    "the gateway",
+  ),
+  dhcpBootFile: fileOnly(
+    "text",
+    "dhcp.bootFile",
+    z.optional(bootFile),
+    "File or URL for network boot (boot file name, option 67).",
+    "none",
+  ),
   dhcpBootBios: bootFileOf("bios", "Boot file for a PC BIOS.", "dhcp.bootFile"),
   dhcpBootUefi: bootFileOf("uefi", "Boot file for UEFI firmware.", "dhcp.bootFile"),
   dhcpBootUefiHttp: bootFileOf(

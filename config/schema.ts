@@ -3,10 +3,9 @@
 import * as z from "zod/mini";
 import { PLATFORMS } from "#core/platforms.ts";
 import {
-  type Setting,
-  type SettingKind,
   ipAddress,
   cidr,
+  fileOnly,
   interfaceName,
   listOf,
   listenAddress,
@@ -266,20 +265,3 @@ export type SettingName = keyof typeof settings;
 export type SettingValues = {
   readonly [Name in SettingName]: z.infer<(typeof settings)[Name]["schema"]>;
 };
-
-function fileOnly<Schema extends z.ZodMiniType>(
-  kind: SettingKind,
-  key: string,
-  schema: Schema,
-  meaning: string,
-  fallback?: string,
-): Setting<Schema> {
-  return {
-    key,
-    kind,
-    schema,
-    meaning,
-    usedBy: ["daemon"],
-    ...(fallback === undefined ? {} : { fallback }),
-  };
-}

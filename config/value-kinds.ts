@@ -94,6 +94,23 @@ export function setting<Schema extends z.ZodMiniType>(
   return { flag: key, key, kind, schema, ...rest };
 }
 
+export function fileOnly<Schema extends z.ZodMiniType>(
+  kind: SettingKind,
+  key: string,
+  schema: Schema,
+  meaning: string,
+  fallback?: string,
+): Setting<Schema> {
+  return {
+    key,
+    kind,
+    schema,
+    meaning,
+    usedBy: ["daemon"],
+    ...(fallback === undefined ? {} : { fallback }),
+  };
+}
+
 export const LIST_LIMIT = 256;
 
 /** PATH_MAX in linux/limits.h. */
