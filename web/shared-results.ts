@@ -9,11 +9,8 @@ export type SharedResults<Result> = (
   compute: () => Promise<Result>,
 ) => Promise<Result>;
 
-export function sharedResults<Result>(
-  lifetimeMs: number,
-  limit = MAX_RESULTS,
-): SharedResults<Result> {
-  const results = new BoundedMap<string, Promise<Result>>(limit);
+export function sharedResults<Result>(lifetimeMs: number): SharedResults<Result> {
+  const results = new BoundedMap<string, Promise<Result>>(MAX_RESULTS);
   return (key, compute) => {
     const known = results.get(key);
     if (known !== undefined) return known;
