@@ -38,7 +38,7 @@ function hostOf(line: number, { attributes, children }: XmlElement): HostLine {
   const [misspelt] = Object.keys(unknown);
   let fault: string | undefined;
   if (misspelt !== undefined) fault = `<host> has no attribute ${misspelt}`;
-  else if (ip?.includes(":") === true) fault = "the broker has no DHCPv6";
+  else if (ip?.includes(":") === true) fault = "a VM's IPv6 address follows from its IPv4 address";
   else if (id !== undefined && mac === undefined) fault = BY_CLIENT_ID;
   const ignored = children.flatMap((one) => (one instanceof XmlElement ? `<${one.name}>` : []));
   return {

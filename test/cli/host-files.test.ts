@@ -60,7 +60,7 @@ test("a network's DHCP hosts have their lines; comments and DNS records are left
   expect(hosts).toMatchObject([
     { line: 6, mac: MAC, ip: "10.9.0.5", name: "db", fault: undefined, ignored: ["<lease>"] },
     { line: 8, fault: "<host> has no attribute address" },
-    { line: 9, fault: "the broker has no DHCPv6" },
+    { line: 9, fault: "a VM's IPv6 address follows from its IPv4 address" },
     { line: 11, name: "web" },
   ]);
 });
