@@ -17,7 +17,7 @@ import type { Keys } from "./keys.ts";
 import type { CentralStore } from "./central-store.ts";
 import { clusterPrefixFault } from "./ipv6-prefix.ts";
 import { keepPoolsOffBlocks } from "./pools-apart.ts";
-import { type ClusterConfig, readClusterConfig, writeClusterConfig } from "./records.ts";
+import { type ClusterConfig, readClusterConfig, valueIn, writeClusterConfig } from "./records.ts";
 import { beginRecovery } from "./recovery.ts";
 import { readBlocks } from "./registration.ts";
 import { settle } from "./settle.ts";
@@ -104,8 +104,7 @@ export async function readCluster({ store, keys }: CentralStore): Promise<Stored
 /** The usual ones where nobody can read the settings: whoever registers is told what is wrong with them. */
 export async function readRules({ store, keys }: CentralStore): Promise<ReclaimRules> {
   const [entry] = await store.get([keys.config]);
-  const read = readClusterConfig(entry?.value ?? "");
-  return "value" in read ? read.value : USUAL_RULES;
+  return valueIn(entry, readClusterConfig) ?? USUAL_RULES;
 }
 
 /** Throws `address-unavailable` with the blocks that would lie outside the ranges or in a reserved one, or would lose their route. */

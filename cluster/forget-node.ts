@@ -16,7 +16,7 @@ import type { CentralStore } from "./central-store.ts";
 import { predecessorsOf } from "./predecessors.ts";
 import { readWithin } from "./read-addresses.ts";
 import { FORGOTTEN } from "./read-nodes.ts";
-import { readAddress, readNode, readTombstone } from "./records.ts";
+import { readAddress, readNode, readTombstone, valueIn } from "./records.ts";
 import { readBlocks } from "./registration.ts";
 import type { NodeMachine } from "#cluster/reclaim/cloud-hands.ts";
 import { readSaga } from "#cluster/reclaim/saga-record.ts";
@@ -78,15 +78,13 @@ export async function planForgetting(
     readBlocks(store, keys),
     readMoves(central),
   ]);
-  const read = readNode(entry?.value ?? "");
-  const known = "value" in read ? read.value : undefined;
+  const known = valueIn(entry, readNode);
   const held = all.filter((block) => block.node === node);
   const epoch = wanted ?? known?.epoch ?? Math.max(0, ...held.map((block) => block.epoch));
   const its = held.filter((block) => block.epoch === epoch);
   const isCurrent = known === undefined || known.epoch === epoch;
   const isLeft = isCurrent && entry !== undefined && known?.status !== FORGOTTEN;
-  const saga = readSaga(begun?.value ?? "");
-  const isBegun = begun !== undefined && "value" in saga && saga.value.epoch === epoch;
+  const isBegun = begun !== undefined && valueIn(begun, readSaga)?.epoch === epoch;
   if (its.length === 0 && !isLeft && !isBegun)
     throw new BrokerError("unknown-lease", `nothing is left of ${node}, epoch ${epoch}`, {
       hint: "cocoon-net nodes --output wide lists nodes with their epochs",
@@ -107,11 +105,9 @@ export async function planForgetting(
     ({ ip, move }) => isSame(ownerOf(move), { node, epoch }) && !away.has(keys.single(ip)),
   );
   const within = own.map(({ prefix }) => prefix);
-  const addresses = (await readWithin(central, within)).filter(({ key, value }) => {
-    const address = readAddress(value);
-    const isAddress = keys.addressIn(key) !== undefined;
-    return isAddress && "value" in address && address.value.node === node;
-  });
+  const addresses = (await readWithin(central, within)).filter(
+    (copy) => keys.addressIn(copy.key) !== undefined && valueIn(copy, readAddress)?.node === node,
+  );
   const moved = new Set(
     all.flatMap(({ prefix }) => (isSingle(prefix) ? prefixAddress(prefix) : [])),
   );
@@ -204,14 +200,13 @@ export async function forgetNode(
 }
 
 /** What stays of a node's record: its epoch, and the earlier machines that are still to be reclaimed. */
-export function forgottenRecord({ key, value }: Entry, epoch: number): KeyChange {
-  const read = readNode(value);
-  const predecessors = predecessorsOf("value" in read ? read.value : undefined);
+export function forgottenRecord(entry: Entry, epoch: number): KeyChange {
+  const predecessors = predecessorsOf(valueIn(entry, readNode));
   const left = {
     instance: "",
     epoch,
     status: FORGOTTEN,
     ...(predecessors.length > 0 && { predecessors }),
   };
-  return { key, value: JSON.stringify(left) };
+  return { key: entry.key, value: JSON.stringify(left) };
 }

@@ -9,7 +9,7 @@ import { keepMachine, readMachineUuid } from "#state/machine-file.ts";
 import { keepIdentity, readEpoch, readIdentity } from "#state/member-file.ts";
 import type { CentralStore } from "./central-store.ts";
 import { forgetNode, planForgetting } from "./forget-node.ts";
-import { type NodeRecord, readBlock, readClusterConfig } from "./records.ts";
+import { type NodeRecord, readBlock, readClusterConfig, valueIn } from "./records.ts";
 import {
   type Inheritance,
   type Member,
@@ -153,7 +153,6 @@ export async function identify(
   { node, memberFile }: Pick<Newcomer, "node" | "memberFile">,
 ): Promise<{ readonly cluster: string; readonly identity: Identity }> {
   const [entry] = await store.get([keys.config]);
-  const config = entry === undefined ? undefined : readClusterConfig(entry.value);
-  const cluster = config !== undefined && "value" in config ? config.value.id : "";
+  const cluster = valueIn(entry, readClusterConfig)?.id ?? "";
   return { cluster, identity: await readIdentity(memberFile, cluster, node) };
 }

@@ -8,7 +8,7 @@ import { parseBlock } from "./keys.ts";
 import { refuseOverlap } from "./pools-apart.ts";
 import { claimsAmong } from "./range-claims.ts";
 import { pagesOf } from "./read-all.ts";
-import { readClusterConfig } from "./records.ts";
+import { readClusterConfig, valueIn } from "./records.ts";
 import { settle } from "./settle.ts";
 import { type KeyChange, MAX_OPERATIONS, MAX_TRANSACTION, MAX_VALUE } from "./store.ts";
 
@@ -75,8 +75,7 @@ export async function checkAgainstCluster(
   records: PoolRecords,
 ): Promise<void> {
   const [entry] = await store.get([keys.config]);
-  const config = entry && readClusterConfig(entry.value);
-  const blocks = config !== undefined && "value" in config ? [...config.value.parents] : [];
+  const blocks = [...(valueIn(entry, readClusterConfig)?.parents ?? [])];
   for await (const { entries } of pagesOf(store, keys.blocks()))
     blocks.push(...entries.flatMap(({ key }) => parseBlock(key.slice(keys.blocks().length)) ?? []));
   const outer = outermost(blocks);

@@ -9,6 +9,7 @@ import {
   USUAL_THRESHOLDS,
 } from "#core/cluster/reclaim-rules.ts";
 import type { Identity } from "#core/cluster/membership.ts";
+import { parseJson } from "#core/parse-json.ts";
 
 const MAX_LIST = 256;
 const prefix = z.pipe(
@@ -203,6 +204,15 @@ export type AddressRecord = z.infer<typeof addressSchema>;
 /** What somebody wrote there, or why it is none. */
 export type Read<Value> = { readonly value: Value } | { readonly fault: string };
 
+/** Undefined for an entry that is missing or invalid. */
+export function valueIn<Value>(
+  entry: { readonly value: string } | undefined,
+  read: (text: string) => Read<Value>,
+): Value | undefined {
+  const found = entry && read(entry.value);
+  return found !== undefined && "value" in found ? found.value : undefined;
+}
+
 export function readClusterConfig(text: string): Read<ClusterConfig> {
   const read = readAs(configSchema, text);
   if ("fault" in read) return read;
@@ -229,12 +239,8 @@ export function readAs<Schema extends z.ZodMiniType>(
   schema: Schema,
   text: string,
 ): Read<z.infer<Schema>> {
-  let json: unknown;
-  try {
-    json = JSON.parse(text);
-  } catch {
-    return { fault: "it is not JSON" };
-  }
+  const json = parseJson(text);
+  if (json === undefined) return { fault: "it is not JSON" };
   const read = z.safeParse(schema, json);
   if (read.success) return { value: read.data };
   const [issue] = read.error.issues;

@@ -10,11 +10,11 @@ import {
 import { type Block, rivalsOf } from "#core/cluster/membership.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
-import { readDispute, readNode, readSession } from "#cluster/records.ts";
+import { readDispute, readNode, readSession, valueIn } from "#cluster/records.ts";
 import { readBlocks } from "#cluster/registration.ts";
 import { settle } from "#cluster/settle.ts";
 import type { Session } from "#cluster/store.ts";
-import { type OwnKeys, valueIn } from "./own-keys.ts";
+import type { OwnKeys } from "./own-keys.ts";
 
 /** Read at one look. One is enough to stop, and clones withdraw theirs once they are answered. */
 const MAX_DISPUTES = 64;

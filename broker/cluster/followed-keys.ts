@@ -5,10 +5,9 @@ import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import type { CentralStore, Interest } from "#cluster/central-store.ts";
 import type { Keys } from "#cluster/keys.ts";
 import { readAll } from "#cluster/read-all.ts";
-import { type ClusterConfig, readClusterConfig } from "#cluster/records.ts";
+import { type ClusterConfig, readClusterConfig, valueIn } from "#cluster/records.ts";
 import { MAX_BLOCKS } from "#cluster/registration.ts";
 import { type Entry, MAX_PAGE } from "#cluster/store.ts";
-import { valueIn } from "./own-keys.ts";
 
 export interface Watcher {
   interest(): Partial<Interest>;

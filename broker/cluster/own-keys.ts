@@ -7,13 +7,13 @@ import {
   type BlockRecord,
   type ClusterConfig,
   type NodeRecord,
-  type Read,
   type SessionRecord,
   readBlock,
   readClusterConfig,
   readDrain,
   readNode,
   readSession,
+  valueIn,
 } from "#cluster/records.ts";
 import type { Member } from "#cluster/registration.ts";
 import type { Entry, Revision } from "#cluster/store.ts";
@@ -48,14 +48,6 @@ export const ownKeyNames = (keys: Keys, { node, subnet, further }: Holdings): re
   keys.drain(node),
   ...[subnet, ...further].map((prefix) => keys.block(prefix)),
 ];
-
-export function valueIn<Value>(
-  entry: Entry | undefined,
-  read: (text: string) => Read<Value>,
-): Value | undefined {
-  const found = entry && read(entry.value);
-  return found !== undefined && "value" in found ? found.value : undefined;
-}
 
 export async function readOwnKeys({ store, keys }: CentralStore, held: Holdings): Promise<OwnKeys> {
   const [config, entry, session, subnet, drain, ...blocks] = await store.get(

@@ -6,10 +6,10 @@ import { containsIp } from "#core/address/prefix.ts";
 import { BlockIndex } from "#core/cluster/block-index.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
-import { readAddress } from "#cluster/records.ts";
+import { readAddress, valueIn } from "#cluster/records.ts";
 import { type Member, readBlocks } from "#cluster/registration.ts";
 import { MAX_OPERATIONS, MAX_PAGE } from "#cluster/store.ts";
-import { type Holdings, valueIn } from "./own-keys.ts";
+import type { Holdings } from "./own-keys.ts";
 
 /** Searches one page of all records for those that name this node and lie in no block. Returns the key after which to go on. */
 export async function sweepPage(
@@ -49,8 +49,7 @@ export async function removeStaleRecords(
     const some = ips.slice(first, first + most);
     const found = await store.get([...some.map(keys.pool), ...some.map(keys.single)]);
     const stale = some.flatMap((ip, index) => {
-      const read = readAddress(found[index]?.value ?? "");
-      const isOwn = "value" in read && read.value.node === node;
+      const isOwn = valueIn(found[index], readAddress)?.node === node;
       const isHome = containsIp(subnet, ip) && found[some.length + index] === undefined;
       return isOwn || isHome ? (found[index] ?? []) : [];
     });

@@ -2,8 +2,7 @@
 
 import { ipFamily } from "#core/address/address.ts";
 import type { RemoteVm } from "#core/ledger/cluster-hosts.ts";
-import { readAddress } from "#cluster/records.ts";
-import { valueIn } from "./own-keys.ts";
+import { readAddress, valueIn } from "#cluster/records.ts";
 import type { StoreLink } from "./store-link.ts";
 
 /** `take` is not called while the store is down, so the last names stay. It gets an error if the store has too many leases. */

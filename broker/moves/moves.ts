@@ -23,7 +23,7 @@ import {
 } from "#cluster/moves/move-record.ts";
 import { type KnownMove, readMoves } from "#cluster/moves/read-moves.ts";
 import { awaitingChecks, lastStep } from "#cluster/moves/rollback.ts";
-import { readBlock, readSession } from "#cluster/records.ts";
+import { readBlock, readSession, valueIn } from "#cluster/records.ts";
 import type { Member } from "#cluster/registration.ts";
 import { type Condition, type KeyChange, MAX_PAGE } from "#cluster/store.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
@@ -33,7 +33,6 @@ import { isHosted } from "#broker/cluster/link-checks.ts";
 import { type OwnInCloud, compareAddresses, fetchMissing } from "./moved-addresses.ts";
 import type { RollbackWatch } from "./notice-rollback.ts";
 import { answerRepair, repairsHere } from "./repair-store.ts";
-import { valueIn } from "#broker/cluster/own-keys.ts";
 
 /** Until the next look, where the served pool has not followed pool.json. */
 const SOON: Millis = 200;

@@ -6,7 +6,7 @@ import type { Feature } from "#core/cluster/move.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import { readNamed } from "#cluster/read-all.ts";
 import { MAX_NODES } from "#cluster/read-nodes.ts";
-import { readSession } from "#cluster/records.ts";
+import { readSession, valueIn } from "#cluster/records.ts";
 import { within } from "#io/wait.ts";
 import type { Joined } from "#broker/cluster/joined.ts";
 import type { DepartureList } from "./departures.ts";
@@ -54,9 +54,8 @@ export async function handOverDeparted(options: StopOptions): Promise<void> {
 
 /** An earlier release does not say whether it follows VMs. */
 async function hasFollower({ store, keys }: Joined["central"], own: string): Promise<boolean> {
-  return (await readNamed(store, keys.sessions(), MAX_NODES)).some(({ name, value }) => {
-    const read = readSession(value);
-    const features = ("value" in read && read.value.features) || [];
-    return name !== own && !features.includes("no-follow" satisfies Feature);
+  return (await readNamed(store, keys.sessions(), MAX_NODES)).some((entry) => {
+    const features = valueIn(entry, readSession)?.features ?? [];
+    return entry.name !== own && !features.includes("no-follow" satisfies Feature);
   });
 }

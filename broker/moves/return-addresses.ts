@@ -9,12 +9,11 @@ import type { Ledger } from "#core/ledger/ledger.ts";
 import { DAY, MINUTE, type Millis, SECOND } from "#core/time.ts";
 import { type SeenAddress, seeAddress } from "#cluster/moves/move-view.ts";
 import { sendHome } from "#cluster/moves/send-home.ts";
-import { readBlock } from "#cluster/records.ts";
+import { readBlock, valueIn } from "#cluster/records.ts";
 import { settle } from "#cluster/settle.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
 import type { AddressOwner } from "#broker/addresses/owner.ts";
 import type { Joined } from "#broker/cluster/joined.ts";
-import { valueIn } from "#broker/cluster/own-keys.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import type { MovePorts } from "./move-ports.ts";
 

@@ -5,11 +5,10 @@ import { type Millis, SECOND } from "#core/time.ts";
 import { problemOf } from "#core/problems/table.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import type { ProblemReport } from "#broker/telemetry/health.ts";
-import { readAddress } from "#cluster/records.ts";
+import { readAddress, valueIn } from "#cluster/records.ts";
 import { MAX_PAGE } from "#cluster/store.ts";
 import type { Joined } from "#broker/cluster/joined.ts";
 import type { MovePorts } from "./move-ports.ts";
-import { valueIn } from "#broker/cluster/own-keys.ts";
 
 /** An address that follows its VM has come by then. */
 const SETTLE: Millis = 2 * SECOND;

@@ -5,14 +5,13 @@ import { containsIp } from "#core/address/prefix.ts";
 import { type Twins, twinOf } from "#core/address/twin.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { clusterPrefixOf } from "#cluster/ipv6-prefix.ts";
-import { readClusterConfig } from "#cluster/records.ts";
+import { readClusterConfig, valueIn } from "#cluster/records.ts";
 
 export async function readClusterTwins({ store, keys }: CentralStore): Promise<Twins | undefined> {
   const [entry] = await store.get([keys.config]);
-  const config = readClusterConfig(entry?.value ?? "");
-  if (!("value" in config)) return undefined;
-  const prefix = clusterPrefixOf(config.value);
-  return prefix && { prefix, ranges: config.value.parents };
+  const config = valueIn(entry, readClusterConfig);
+  const prefix = config && clusterPrefixOf(config);
+  return prefix && { prefix, ranges: config.parents };
 }
 
 /** Undefined outside the cluster's ranges. */

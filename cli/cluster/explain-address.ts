@@ -10,7 +10,7 @@ import { type FoundAddress, findAddress } from "#cluster/find-address.ts";
 import { type PlanEntry, planAround } from "#cluster/find-in-plan.ts";
 import { nameReservedAt } from "#cluster/moves/reserved-names.ts";
 import { reservedHolder } from "#cluster/moves/stored-reservations.ts";
-import { readClusterConfig } from "#cluster/records.ts";
+import { readClusterConfig, valueIn } from "#cluster/records.ts";
 import type { Context } from "#cli/context.ts";
 import { tellNonsense } from "#cli/nonsense-text.ts";
 import { showAnswer } from "#cli/output.ts";
@@ -68,9 +68,7 @@ async function explain(central: CentralStore, asked: Ip): Promise<Explained> {
     central.store.get([central.keys.config]),
     nameReservedAt(central, ip),
   ]);
-  const config = readClusterConfig(entry?.value ?? "");
-  const range =
-    "value" in config ? config.value.parents.find((one) => containsIp(one, ip)) : undefined;
+  const range = valueIn(entry, readClusterConfig)?.parents.find((one) => containsIp(one, ip));
   return {
     ...found,
     ipv6: twinIn(twins, ip),

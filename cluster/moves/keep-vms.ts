@@ -11,7 +11,7 @@ import type { CentralStore } from "#cluster/central-store.ts";
 import { readWithin } from "#cluster/read-addresses.ts";
 import { readAll } from "#cluster/read-all.ts";
 import { FORGOTTEN } from "#cluster/read-nodes.ts";
-import { readAddress, readClusterConfig, readNode } from "#cluster/records.ts";
+import { readAddress, readClusterConfig, readNode, valueIn } from "#cluster/records.ts";
 import { readBlocks } from "#cluster/registration.ts";
 import { type KeyChange, MAX_OPERATIONS } from "#cluster/store.ts";
 import { inheritedRecords } from "#cluster/takeover/inherited-leases.ts";
@@ -74,8 +74,7 @@ export async function findOrphans(
     const copy = copies.get(keys.pool(ip));
     const held = leaseIn(copy);
     const lease = (held?.mac ?? held?.attached) === undefined ? undefined : held;
-    const address = readAddress(copy?.value ?? "");
-    const told = lease !== undefined && "value" in address ? address.value : undefined;
+    const told = lease && valueIn(copy, readAddress);
     const vm = carriedWith(ledger, ip, lease?.mac);
     const reservedFor = cluster ? holder?.name : names.get(ip);
     const byName = reservedFor ?? (holder?.kind === "vm" ? holder.name : undefined);

@@ -21,6 +21,7 @@ import {
   readClusterConfig,
   readNode,
   readSession,
+  valueIn,
 } from "#cluster/records.ts";
 import type { Condition, Entry, Revision } from "#cluster/store.ts";
 import { understood } from "#cluster/understood.ts";
@@ -75,8 +76,7 @@ export async function seeAddress(
   const move = isOff ? undefined : noted;
 
   const outer = blocks.slice(0, -1).findLast((entry) => entry !== undefined);
-  const read = readBlock(outer?.value ?? "");
-  const landlord = "value" in read ? read.value : undefined;
+  const landlord = valueIn(outer, readBlock);
   const known = [holder, landlord, move?.from, move?.to];
   const names = [target, ...known.flatMap((one) => one?.node ?? [])];
   const found = await store.get(
@@ -129,23 +129,17 @@ function partyIn(
   wanted: number | undefined,
   settings: ClusterConfig | undefined,
 ): SeenParty | undefined {
-  const read = readNode(known?.value ?? "");
-  const record = "value" in read ? read.value : undefined;
+  const record = valueIn(known, readNode);
   const epoch = wanted ?? record?.epoch;
   if (epoch === undefined || (wanted === undefined && record?.status === FORGOTTEN))
     return undefined;
-  const saga = readSaga(reclaim?.value ?? "");
+  const saga = valueIn(reclaim, readSaga);
   // What a machine that takes its whole place is to have goes to nobody else.
-  const isTaken =
-    "value" in saga &&
-    saga.value.epoch === epoch &&
-    saga.value.step !== "fencing" &&
-    saga.value.heir === "";
+  const isTaken = saga?.epoch === epoch && saga.step !== "fencing" && saga.heir === "";
   const isCurrent = record !== undefined && isSame({ node, epoch }, { node, epoch: record.epoch });
   const isForgotten = isCurrent && record.status === FORGOTTEN;
   const machine = (isCurrent ? record.machine : undefined) ?? {};
-  const living = readSession(session?.value ?? "");
-  const features = (isCurrent && "value" in living && living.value.features) || [];
+  const features = (isCurrent && valueIn(session, readSession)?.features) || [];
   return {
     node,
     epoch,

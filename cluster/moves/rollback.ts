@@ -8,7 +8,7 @@ import { BrokerError } from "#core/errors.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { readNamed } from "#cluster/read-all.ts";
 import { FORGOTTEN, MAX_NODES } from "#cluster/read-nodes.ts";
-import { readAs, readNode } from "#cluster/records.ts";
+import { readAs, readNode, valueIn } from "#cluster/records.ts";
 import { settle } from "#cluster/settle.ts";
 import type { Entry, KeyChange, Revision } from "#cluster/store.ts";
 import type { Move } from "./move-record.ts";
@@ -52,10 +52,8 @@ export async function uncheckedNodes(
     readNamed(store, keys.rollbackCheck(), MAX_NODES),
   ]);
   const unchecked = new Set([...nodesInMarker(marker), ...nodes.map(({ name }) => name)]);
-  for (const { name, value } of nodes) {
-    const read = readNode(value);
-    if ("value" in read && read.value.status === FORGOTTEN) unchecked.delete(name);
-  }
+  for (const entry of nodes)
+    if (valueIn(entry, readNode)?.status === FORGOTTEN) unchecked.delete(entry.name);
   for (const { name, revision } of checks) if (revision > marker.revision) unchecked.delete(name);
   return [...unchecked];
 }

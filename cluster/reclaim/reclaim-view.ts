@@ -11,6 +11,7 @@ import {
   type Predecessor,
   readClusterConfig,
   readNode,
+  valueIn,
 } from "#cluster/records.ts";
 import { readBlocks } from "#cluster/registration.ts";
 import type { Entry, Condition, Store } from "#cluster/store.ts";
@@ -63,23 +64,20 @@ export async function readReclaim({ store, keys }: CentralStore): Promise<Reclai
   const records = await namedUnder(keys.nodes());
   const alive = new Set((await namedUnder(keys.sessions())).map(({ name }) => name));
   const claimed = new Set((await namedUnder(keys.heirs())).map(({ name }) => name));
-  const rules = readClusterConfig(config?.value ?? "");
   const known = records.flatMap(({ name, ...entry }): KnownNode[] => {
     const read = readNode(entry.value);
     return "fault" in read ? [] : [{ name, entry, record: read.value, isAlive: alive.has(name) }];
   });
   return {
-    rules: "value" in rules ? rules.value : USUAL_RULES,
+    rules: valueIn(config, readClusterConfig) ?? USUAL_RULES,
     nodes: new Map(
       known.filter(({ record }) => record.status !== FORGOTTEN).map((one) => [one.name, one]),
     ),
     replaced: await readReplaced(store, keys, known),
     sagas: new Map(
       sagas.flatMap(({ name, ...entry }) => {
-        const read = readSaga(entry.value);
-        return "fault" in read
-          ? []
-          : [[name, { saga: read.value, entry, isClaimed: claimed.has(name) }]];
+        const saga = valueIn(entry, readSaga);
+        return saga === undefined ? [] : [[name, { saga, entry, isClaimed: claimed.has(name) }]];
       }),
     ),
     brake: brakeIn(brakeEntry, pause),

@@ -11,7 +11,7 @@ import type { CentralStore } from "#cluster/central-store.ts";
 import { forgetNode, planForgetting } from "#cluster/forget-node.ts";
 import { findOrphans, orphanChanges } from "#cluster/moves/keep-vms.ts";
 import { readWithin } from "#cluster/read-addresses.ts";
-import { type NodeRecord, type Predecessor, readAddress } from "#cluster/records.ts";
+import { type NodeRecord, type Predecessor, readAddress, valueIn } from "#cluster/records.ts";
 import { readBlocks } from "#cluster/registration.ts";
 import { settle } from "#cluster/settle.ts";
 import type { Condition } from "#cluster/store.ts";
@@ -108,10 +108,9 @@ export class Transitions {
     for (const changes of orphanChanges(this.#central, orphans))
       if (!(await this.#make([{ key: entry.key, is: entry.revision }], changes))) return false;
     const blocks = saga.blocks.flatMap((text) => parsePrefix(text) ?? []);
-    const ends = (await readWithin(this.#central, blocks)).map(({ value }) => {
-      const read = readAddress(value);
-      return "value" in read ? Date.parse(read.value.expiry) || 0 : 0;
-    });
+    const ends = (await readWithin(this.#central, blocks)).map(
+      (copy) => Date.parse(valueIn(copy, readAddress)?.expiry ?? "") || 0,
+    );
     const latest = ends.reduce((most, end) => Math.max(most, end), 0);
     const rest = Math.max(reuse, Math.min(reuseAtMost, (latest - now) / SECOND));
     return this.#advance(known, { ...newStep("resting"), rest });

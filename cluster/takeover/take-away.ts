@@ -11,7 +11,7 @@ import type { CloudHands, NodeMachine } from "#cluster/reclaim/cloud-hands.ts";
 import { type KnownNode, type KnownSaga, brakeIn } from "#cluster/reclaim/reclaim-view.ts";
 import { readSaga } from "#cluster/reclaim/saga-record.ts";
 import { Transitions } from "#cluster/reclaim/transitions.ts";
-import { readNode } from "#cluster/records.ts";
+import { readNode, valueIn } from "#cluster/records.ts";
 import type { Condition } from "#cluster/store.ts";
 import { pause } from "#io/wait.ts";
 import type { Estate } from "./estate.ts";
@@ -123,13 +123,10 @@ async function look({ central, estate, token }: TakingAway): Promise<Look> {
       hint: "see cocoon-net reclaim list, then run this command again",
     });
 
-  const record = readNode(named?.value ?? "");
+  const record = valueIn(named, readNode);
   return {
     known: { saga: saga.value, entry, isClaimed: true },
-    record:
-      named === undefined || "fault" in record
-        ? undefined
-        : { name, record: record.value, entry: named, isAlive: false },
+    record: named && record && { name, record, entry: named, isAlive: false },
     suspended: brakeIn(brake, pause).suspended,
   };
 }
