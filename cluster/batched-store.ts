@@ -26,12 +26,9 @@ export function batched(central: CentralStore): CentralStore {
   const joined = made.get(central) ?? {
     ...central,
     store: {
+      ...store,
       get: inBatches(() => reads(store)),
       transaction: inBatches(() => transactions(store)),
-      range: (prefix, options) => store.range(prefix, options),
-      watch: (prefix, from, signal) => store.watch(prefix, from, signal),
-      session: (seconds, renewWithin) => store.session(seconds, renewWithin),
-      [Symbol.asyncDispose]: () => store[Symbol.asyncDispose](),
     },
   };
   made.set(central, joined);

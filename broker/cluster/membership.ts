@@ -45,7 +45,6 @@ export interface MembershipOptions extends LoopOptions {
 export type Standing = { readonly epoch: number } | { readonly reason: string };
 
 export interface Membership extends Task {
-  readonly storeLink: MembershipOptions["storeLink"];
   standing(): Standing;
   /** While it is a member: what it is, and its way to the store. */
   joined(): Joined | undefined;
@@ -98,7 +97,6 @@ export function createMembership(options: MembershipOptions): Membership {
 
   return {
     name: "cluster",
-    storeLink,
     joined,
     standing() {
       const epoch = joined()?.member.epoch;

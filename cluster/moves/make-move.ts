@@ -6,7 +6,6 @@ import { BrokerError } from "#core/errors.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { settle } from "#cluster/settle.ts";
-import type { Condition, KeyChange } from "#cluster/store.ts";
 import { pause } from "#io/wait.ts";
 import { type MoveOrder, beginMove } from "./begin-move.ts";
 import { type CloudPart, give, holdersOf, isRouted, takeAway } from "./cloud-part.ts";
@@ -75,7 +74,7 @@ export async function finishMove(options: MoveOptions, order: MoveOrder): Promis
     const completed = move.step === "moving" ? withTarget(move, to) : move;
     if (completed !== move) {
       const value = JSON.stringify(completed);
-      await write(central, seen.conditions, [{ key: central.keys.moves(order.ip), value }]);
+      await settle(central.store, seen.conditions, [{ key: central.keys.moves(order.ip), value }]);
       continue;
     }
     const action = await nextAction(options, order.ip, seen, move);
@@ -114,13 +113,14 @@ async function nextAction(
   });
 }
 
+/** What has changed meanwhile is seen by the next look. */
 async function make(
   options: MoveOptions,
   ip: Ip,
   seen: SeenAddress,
   move: Move,
   action: Exclude<MoveAction, "wait">,
-): Promise<void> {
+): Promise<unknown> {
   const { central } = options;
   switch (action) {
     case "take":
@@ -129,24 +129,15 @@ async function make(
       return give(options, ip, seen, move);
     case "release": {
       const released = seen.orphan === undefined ? move : releasedFor(move, seen.orphan);
-      return write(central, seen.conditions, leavingChanges(central, ip, released));
+      return settle(central.store, seen.conditions, leavingChanges(central, ip, released));
     }
     case "accept": {
       const value = JSON.stringify({ ...move, step: "accepting" });
-      return write(central, seen.conditions, [{ key: central.keys.moves(ip), value }]);
+      return settle(central.store, seen.conditions, [{ key: central.keys.moves(ip), value }]);
     }
     default:
       return action satisfies never;
   }
-}
-
-/** What has changed meanwhile is seen by the next look. */
-async function write(
-  { store }: CentralStore,
-  conditions: readonly Condition[],
-  changes: readonly KeyChange[],
-): Promise<void> {
-  await settle(store, conditions, changes);
 }
 
 async function callOff(
@@ -155,7 +146,7 @@ async function callOff(
   { conditions }: SeenAddress,
   { refused, from }: Move,
 ): Promise<BrokerError> {
-  await write(central, conditions, [{ key: central.keys.moves(ip) }]);
+  await settle(central.store, conditions, [{ key: central.keys.moves(ip) }]);
   return new BrokerError("address-unavailable", `${from.node} keeps ${ip}: ${refused}`, {
     hint: `cocoon-net why ${ip} on that node shows the details`,
   });
@@ -178,7 +169,7 @@ async function giveUp(
   const { step, from, to } = move;
   if (step === "releasing") {
     const value = JSON.stringify({ ...move, to: from });
-    await write(central, conditions, [{ key: central.keys.moves(ip), value }]);
+    await settle(central.store, conditions, [{ key: central.keys.moves(ip), value }]);
     return new BrokerError("not-ready", `${from.node} did not release ${ip} in time`, {
       hint: "see its log, then run the same command again",
     });

@@ -3,7 +3,6 @@
 
 import { formatPrefix, parsePrefix } from "#core/address/prefix.ts";
 import { GIVEN_UP } from "#core/cluster/membership.ts";
-import type { ReclaimAction } from "#core/cluster/reclaim.ts";
 import { type Thresholds } from "#core/cluster/reclaim-rules.ts";
 import { BrokerError, type ErrorCode } from "#core/errors.ts";
 import { SECOND } from "#core/time.ts";
@@ -21,8 +20,6 @@ import type { KnownNode, KnownSaga, ReplacedNode } from "./reclaim-view.ts";
 import { type Saga, newStep } from "./saga-record.ts";
 
 const CHANGED: ReadonlySet<ErrorCode> = new Set(["stale-call", "unknown-lease"]);
-
-export type Transition = Exclude<ReclaimAction, "wait" | "look" | "take">;
 
 /** Makes the steps for one leader, or one heir. False: something was not as it had been seen; the next look tells. */
 export class Transitions {
