@@ -5,7 +5,7 @@ import { type Millis, SECOND } from "#core/time.ts";
 import { type Departures, departuresIn } from "#cluster/moves/departures.ts";
 import { readAs } from "#cluster/records.ts";
 import { readBoundedSync } from "#state/read-bounded.ts";
-import { replaceFile } from "#state/replace-file.ts";
+import { writeJsonFile } from "#state/json-file.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 
 /** The time in the file is at most this much older than the broker's end. */
@@ -13,7 +13,6 @@ const REFRESH: Millis = 30 * SECOND;
 /** A migration that was under way at the broker's end has finished by then. */
 const AFTER_END: Millis = 30 * SECOND;
 const MAX_BYTES = 4 * 1024 * 1024;
-const MODE = 0o600;
 
 const schema = z.object({ at: z.number(), vms: z.record(z.string(), z.string()) });
 
@@ -49,8 +48,7 @@ export function keepRecentVms(
     async look() {
       const vms = current();
       if (vms.size === 0 && isEmpty) return undefined;
-      const text = JSON.stringify({ at: Date.now(), vms: Object.fromEntries(vms) });
-      await replaceFile(path, `${text}\n`, MODE);
+      await writeJsonFile(path, { at: Date.now(), vms: Object.fromEntries(vms) });
       isEmpty = vms.size === 0;
       return REFRESH;
     },

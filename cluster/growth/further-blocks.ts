@@ -11,6 +11,7 @@ import {
 import { chooseSubnet } from "#core/cluster/choose-subnet.ts";
 import { type Block, isOutdated, rivalsOf } from "#core/cluster/membership.ts";
 import { BrokerError } from "#core/errors.ts";
+import { isSame } from "#core/cluster/move.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { claimedByOthers } from "#cluster/claimed-blocks.ts";
 import { readWithin } from "#cluster/read-addresses.ts";
@@ -22,6 +23,7 @@ import { setAside } from "#cluster/set-aside.ts";
 import { settle } from "#cluster/settle.ts";
 import { type KeyChange, MAX_OPERATIONS } from "#cluster/store.ts";
 import { understood } from "#cluster/understood.ts";
+import { admissionError } from "#cluster/admission-error.ts";
 
 /** Others that were faster each time. */
 const MAX_TRIES = 32;
@@ -38,14 +40,11 @@ export async function furtherBlocks(
 ): Promise<readonly KnownBlock[]> {
   return (await readBlocks(store, keys)).filter(
     (block) =>
-      isOwn(block, member) &&
+      isSame(block, member) &&
       !overlaps(block.prefix, member.subnet) &&
       prefixSize(block.prefix) > 1n,
   );
 }
-
-const isOwn = ({ node, epoch }: Block, member: NamedMember): boolean =>
-  node === member.node && epoch === member.epoch;
 
 /** This very block. It must be one that the cluster could choose itself, so that two nodes that race for it write the same key. */
 export function reserveNamed(
@@ -87,9 +86,7 @@ export async function reserveBlocks(
       found.push(next);
     }
     if (found.length > 0) return found;
-    throw new BrokerError("pool-exhausted", "no block of the cluster's ranges is free", {
-      hint: "add a range with cocoon-net cluster edit; cocoon-net nodes lists the blocks in use",
-    });
+    throw admissionError({ refused: "full" }, member);
   });
 }
 
@@ -101,7 +98,7 @@ export async function restoreBlocks(
 ): Promise<void> {
   await take(central, member, (_config, all) => {
     const blocks = rivalsOf(all, had).filter((block) => !isOutdated(block, member, had));
-    const others = blocks.filter((block) => !isOwn(block, member));
+    const others = blocks.filter((block) => !isSame(block, member));
     for (const prefix of had) {
       const other = others.find((block) => overlaps(block.prefix, prefix));
       if (other === undefined) continue;
