@@ -19,6 +19,7 @@ import { formatPrefix } from "#core/address/prefix.ts";
 import { giveUpAddress, hostAddress } from "#core/holdings/changes.ts";
 import { blockAround, hasAddress } from "#core/holdings/holdings.ts";
 import type { Move } from "#cluster/moves/move-record.ts";
+import type { PoolFile } from "#state/pool-file.ts";
 import { holdingsOf, subnetOf } from "#state/pool-holdings.ts";
 import type { AddressOwner } from "#broker/addresses/owner.ts";
 import type { LeaseMirror } from "#broker/cluster/lease-mirror.ts";
@@ -56,7 +57,7 @@ export interface Target {
 export function addressSteps(options: AddressStepOptions) {
   const { leasing, pool, owner, ports, ahead } = options;
   const { ledger } = leasing;
-  const host = (ip: Ip, home: Move["home"]): Promise<unknown> =>
+  const host = (ip: Ip, home: Move["home"]): Promise<PoolFile> =>
     owner.write((holdings) => hostAddress(holdings, ip, { ...home, subnet: subnetOf(home) }));
 
   /** Reads under the lock, and after the changes that wait. */
@@ -194,8 +195,10 @@ export function addressSteps(options: AddressStepOptions) {
     if (reservedFor !== undefined)
       await leasing.submit("RESERVE", (state) => decideTakeReservation(state, ip, reservedFor));
     const missing = await takeVm(options, ip, move);
-    await host(ip, home);
-    if (!isOfPool(pool, ip)) return false;
+    const block = blockAround(holdingsOf(await host(ip, home)), ip);
+    // A draining block serves only its leased addresses, so the pool will never have this one.
+    const staysOut = block?.state === "draining" && ledger.lease(ip)?.state !== "leased";
+    if (!isOfPool(pool, ip) && !staysOut) return false;
     if (missing.length > 0) options.incomplete(ip, missing);
     const woken = wakes === undefined || isLeased ? undefined : ledger.vms.get(wakes)?.macs[0];
     if (woken !== undefined) ports.arrived(woken, ip, home.gateway);
