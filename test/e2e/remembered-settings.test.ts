@@ -104,12 +104,12 @@ test("if guards.json cannot be written, the flags of the remedy keep every setti
   };
   Object.assign(node.env, chosen);
   await node.broker.start().finally(() => execFileSync("umount", [path]));
-  const { problems } = await node.status();
-  const { next } = problems.find(({ what }) => what.includes("could not be written"));
+  const { problems = [] } = await node.status();
+  const { next } = problems.find(({ what }) => what.includes("could not be written"))!;
   await node.broker.stop();
 
   for (const name of Object.keys(chosen)) delete node.env[name];
-  await using _again = await startBroker({ ...node, flags: next.match(/--\S+/g) });
+  await using _again = await startBroker({ ...node, flags: next.match(/--\S+/g)! });
   expect(JSON.parse(await readFile(path, "utf8"))).toMatchObject({
     allowMetadata: true,
     metadataAddress: ["198.51.100.254"],
