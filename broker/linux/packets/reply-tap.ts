@@ -1,14 +1,27 @@
 // Hears what DHCP servers say on the bridge, and asks as a guest would: how a second server on it is found.
 
 import { readFileSync } from "node:fs";
-import { type Ip, type Mac, ipv4FromUint, macFromBytes, parseMac } from "#core/address/address.ts";
+import {
+  type Ip,
+  type Mac,
+  ipv4FromUint,
+  macFromBytes,
+  macToBytes,
+  parseMac,
+} from "#core/address/address.ts";
 import { unlessMissing } from "#core/errors.ts";
 import type { HeardReply, ReplyTap } from "#broker/dhcp/socket-port.ts";
 import { serverRepliesFilter } from "./dhcp-filter.ts";
-import { attachFilter, bindToArrivals, openFrameSocket, setOption } from "./dhcp-libc.ts";
+import {
+  attachFilter,
+  bindToArrivals,
+  linkAddress,
+  openFrameSocket,
+  setOption,
+} from "./dhcp-libc.ts";
 import { writeDatagram } from "./ip-datagram.ts";
 import { int32, interfaceIndex, socketCalls } from "#broker/linux/libc.ts";
-import { PacketOutbox } from "./packet-outbox.ts";
+import { ETHERTYPE_IPV4 } from "./packet-outbox.ts";
 
 const FRAME_BYTES = 2_048;
 /** A flood of replies is cut off by the kernel. */
@@ -58,12 +71,12 @@ export function openReplyTap(bridge: string): ReplyTap {
       const tap = follow();
       const mac = macOf(bridge);
       if (tap === undefined || mac === undefined) return;
-      const outbox = new PacketOutbox(tap.link);
-      outbox.add(new Uint8Array(6).fill(0xff), (target) =>
-        writeDatagram(target, BROADCAST_FLOW, message(mac)),
-      );
-      outbox.flush();
-      outbox.close();
+      // The tap sends too: closing a second packet socket would block the broker for over 10 ms.
+      frame.fill(0xff, 0, 6).set(macToBytes(mac), 6);
+      frame.writeUInt16BE(ETHERTYPE_IPV4, 12);
+      const length = writeDatagram(frame.subarray(ETHERNET_HEADER), BROADCAST_FLOW, message(mac));
+      const address = linkAddress(tap.link, ETHERTYPE_IPV4);
+      socketCalls.sendto(tap.fd, frame, ETHERNET_HEADER + length, 0, address, address.length);
     },
     [Symbol.dispose]: close,
   };
