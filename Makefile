@@ -1,7 +1,7 @@
 # Every job of the project by its name; the work itself is in scripts, so that this page stays a list.
 SHELL := /bin/sh
 .DEFAULT_GOAL := help
-.PHONY: help setup build test test-kubernetes test-systemd test-full fresh-machine torture torture-containerd torture-cluster torture-long torture-long-node torture-long-cluster torture-long-planted torture-long-moves demo demo-gke demo-volcengine demo-cluster demo-reclaim demo-pools lint fmt check bench bench-compare fuzz package push load clean
+.PHONY: help setup build test test-kubernetes test-systemd test-platforms test-full fresh-machine torture torture-containerd torture-cluster torture-long torture-long-node torture-long-cluster torture-long-planted torture-long-moves demo demo-gke demo-volcengine demo-cluster demo-reclaim demo-pools lint fmt check bench bench-compare fuzz package push load clean
 export PATH := $(CURDIR)/node_modules/.bin:$(PATH):/usr/local/sbin:/usr/sbin:/sbin
 
 help: ## Show this list
@@ -26,6 +26,11 @@ test-kubernetes: setup build ## Run the tests that need Kubernetes 1.34 programs
 test-systemd: setup build ## Install, upgrade and remove the .deb under systemd in QEMU (as root)
 	@test/setup/apt.sh systemd
 	@test/setup/test.sh systemd
+
+test-platforms: setup build ## Run test-kubernetes and test-systemd side by side (as root)
+	@test/setup/apt.sh systemd
+	@test/setup/kubernetes.sh kubectl kube-apiserver kube-controller-manager helm >/dev/null
+	@TEST_SEED=$${TEST_SEED-20261121} test/setup/test.sh kubernetes systemd
 
 test-full: setup build ## Run every test, with the long ones and whole sweeps (over an hour; needs Go, to build a newer etcd)
 	@test/setup/apt.sh full

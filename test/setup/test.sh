@@ -36,7 +36,7 @@ workers=${TEST_JOBS:-$workers}
 # These start first and in this order, so that no slow job runs alone at the end.
 SLOW='long-emulated long-traffic long-bench long-cloud-kill long-install-page long-upgrade long-newer-etcd
   long-fuzz long-torture long-takeover long-mass-death long-hundred-nodes kubernetes
-  e2e-1 e2e-2 e2e-3 e2e-4 e2e-5 unit cloud-e2e-1 stores-1 packaging cloud-e2e-2 torture stores-2 system unit-isolated crash faults upgrade traffic
+  remedies e2e-1 e2e-2 e2e-3 e2e-4 e2e-5 unit cloud-e2e-1 stores-1 packaging cloud-e2e-2 torture stores-2 system unit-isolated crash faults upgrade traffic
   conformance fuzz long-reproducible long-lost-del web containerd bench go-version'
 
 list_files() {
