@@ -2,7 +2,7 @@
 
 import { assignedNameOf } from "#core/ledger/lease-name.ts";
 import { type Ip, type Mac, ip as toIp, ipFamily, ipToNumber } from "#core/address/address.ts";
-import { countQuarantined, isHandedOver } from "#core/ledger/handed-over.ts";
+import { countCooling, countQuarantined, isHandedOver } from "#core/ledger/handed-over.ts";
 import { isServed, leasePoolOf } from "#core/ledger/static-hosts.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { type Lease, type Owner, describeOwner, dhcp6End } from "#core/ledger/lease.ts";
@@ -106,11 +106,11 @@ export function poolView(ledger: Ledger, pool: Pool): PoolStatus {
   const size = pool.sets.reduce((sum, set) => sum + poolSize(set), 0n);
   const leased = ledger.count(pool.name, "leased");
   const quarantined = countQuarantined(ledger, pool);
-  let [offered, cooling] = [0, ledger.count(pool.name, "cooling")];
+  let [offered, cooling] = [0, countCooling(ledger, pool)];
   for (const { ip } of ledger.offers.all()) {
     if (standingOffer(ledger, ip) === undefined) continue;
     offered++;
-    if (ledger.lease(ip)?.pool === pool.name) cooling--;
+    if (ledger.lease(ip)?.pool === pool.name && isOfPool(pool, ip)) cooling--;
   }
   const reserved = idleReservations(ledger, pool);
   let held = 0;

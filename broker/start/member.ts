@@ -8,7 +8,7 @@ import { isCloud } from "#core/platforms.ts";
 import { API_VERSION, type ClusterStatus } from "#api/contract.ts";
 import type { Problem } from "#api/problems.ts";
 import { asError, inWords } from "#core/errors.ts";
-import { countQuarantined } from "#core/ledger/handed-over.ts";
+import { countCooling, countQuarantined } from "#core/ledger/handed-over.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { SECOND } from "#core/time.ts";
 import { isOfPool, poolSize } from "#core/space/pool.ts";
@@ -231,9 +231,7 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
 const usageOf = (ledger: Ledger, pool: Pool): Pick<NodeRecord, "size" | "used"> => ({
   size: Number(pool.sets.reduce((sum, set) => sum + poolSize(set), 0n)),
   used:
-    ledger.count(pool.name, "leased") +
-    ledger.count(pool.name, "cooling") +
-    countQuarantined(ledger, pool),
+    ledger.count(pool.name, "leased") + countCooling(ledger, pool) + countQuarantined(ledger, pool),
 });
 
 /** An address that is leaving stays listed for a moment after the pool has let it go. */

@@ -22,3 +22,11 @@ export function countQuarantined(ledger: Ledger, pool: Pool): number {
     if (!isHandedOver(ledger, pool, lease)) count++;
   return count;
 }
+
+/** How many addresses of the pool are cooling. Those of a draining or removed block will not be allocated again. */
+export function countCooling(ledger: Ledger, pool: Pool): number {
+  let count = 0;
+  for (const { ip, pool: name } of ledger.cooling())
+    if (name === pool.name && isOfPool(pool, ip)) count++;
+  return count;
+}

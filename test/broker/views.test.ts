@@ -29,6 +29,19 @@ test("an address that is offered while it cools is listed and counted once, as o
   expect(poolView(ledger, node)).toMatchObject(counts);
 });
 
+test("cooling addresses of a removed block are not counted in the pool", () => {
+  const ledger = new Ledger();
+  for (const id of ["a", "b", "c", "d", "e"]) add(ledger, container(id));
+  for (const id of ["b", "c", "d", "e"])
+    commit(ledger, decideDetach(ledger, { ...container(id), stamp: stamp(2_000) }, at(0)));
+  expect(poolView(ledger, pool("10.9.0.0/30"))).toMatchObject({
+    size: 1,
+    free: 0,
+    leased: 1,
+    cooling: 0,
+  });
+});
+
 test("one that is offered to the guest that was seen with it is listed as held", () => {
   const ledger = new Ledger();
   const seen = [{ ip: ip("10.9.0.4"), mac: mac(1), evidence: "neighbour" }];
