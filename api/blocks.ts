@@ -37,6 +37,8 @@ export const removalAnswer = z.object({
   removed: z.boolean(),
   /** The addresses of the block that are still leased. */
   leased: z.array(z.string()),
+  /** Its addresses that have moved to other nodes. Absent if there are none. */
+  moved: z.optional(z.array(z.string())),
   /** Addresses of the pool now. */
   size: z.number(),
 });

@@ -61,6 +61,9 @@ export const leasedIn = ({ ledger }: BlockNode, block: Prefix): Ip[] =>
     .map(({ ip }) => ip)
     .toArray();
 
+export const movedFrom = ({ addresses }: BlockNode, block: Prefix): Ip[] =>
+  addresses.holdings.away.filter((ip) => containsIp(block, ip));
+
 export const reservedIn = ({ ledger }: BlockNode, block: Prefix): Ip | undefined =>
   [...ledger.reservations.all()].find(({ ip }) => containsIp(block, ip))?.ip;
 

@@ -18,6 +18,7 @@ import {
   isUnused,
   joinedNow,
   leasedIn,
+  movedFrom,
   reservedIn,
 } from "./block-node.ts";
 import { listFirst } from "#core/first-few.ts";
@@ -67,7 +68,8 @@ async function remove(
   if (!dryRun) await node.owner.change((before) => drainBlock(before, block));
   const removed = dryRun ? isUnused(node, block) : await detachDrained(node, block);
   const size = Number(poolSize(node.addresses.pool.sets.flat()));
-  return { subnet, dryRun, removed, leased: leasedIn(node, block), size };
+  const [leased, moved] = [leasedIn(node, block), movedFrom(node, block)];
+  return { subnet, dryRun, removed, leased, ...(moved.length > 0 && { moved }), size };
 }
 
 function refuseImpossible(node: BlockNode, file: PoolFile, block: Prefix): void {
@@ -102,10 +104,11 @@ function drainingText(node: BlockNode, blocks: readonly Prefix[]): string | unde
   const texts = blocks.map((block) => {
     const subnet = formatPrefix(block);
     const leased = leasedIn(node, block);
-    const wait =
-      leased.length === 0
-        ? "its last addresses have cooled down and none is reserved"
-        : `the leases of ${listFirst(leased, SHOWN)} end`;
+    const moved = movedFrom(node, block);
+    let wait = "its last addresses have cooled down and none is reserved";
+    if (leased.length > 0) wait = `the leases of ${listFirst(leased, SHOWN)} end`;
+    else if (moved.length > 0)
+      wait = `the addresses that moved to other nodes are back: ${listFirst(moved, SHOWN)}`;
     return `${subnet} is draining and is removed when ${wait}; to keep it, run cocoon-net pool add ${subnet}`;
   });
   return texts.join(". ") || undefined;

@@ -71,11 +71,11 @@ function removeCommand(context: Context): Command {
   });
 }
 
-function removalInWords({ subnet, dryRun, removed, leased, size }: RemovalAnswer): string {
-  const wait =
-    leased.length === 0
-      ? "once its last addresses have cooled down"
-      : `when these leases end: ${shown(leased).join(", ")}`;
+function removalInWords({ subnet, dryRun, removed, leased, moved, size }: RemovalAnswer): string {
+  let wait = "once its last addresses have cooled down";
+  if (leased.length > 0) wait = `when these leases end: ${shown(leased).join(", ")}`;
+  else if (moved !== undefined)
+    wait = `when the addresses that moved to other nodes are back: ${shown(moved).join(", ")}`;
   if (dryRun)
     return `${DRY_RUN}Would ${removed ? `remove ${subnet}` : `drain ${subnet}, and remove it ${wait}`}.\n`;
   if (removed) return `Removed ${subnet}. The pool now has ${size} addresses.\n`;

@@ -8,6 +8,21 @@ import { localCluster } from "#test/kit/local-cluster.ts";
 const BLOCK = "10.94.207.0/24";
 const [USED, UNUSED] = ["10.94.207.9", "10.94.207.20"];
 
+test("pool remove and status name the moved address for which the block waits", async () => {
+  await using cluster = await localCluster("etcd", [[], []], { parent: "10.94.0.0/16" });
+  const [one, two] = [cluster.nodes[0]!, cluster.nodes[1]!];
+  await using vms = openVms(one);
+  await one.cocoonNet("pool", "add", BLOCK);
+  await one.cocoonNet("reserve", USED, "--mac", client(1));
+  await vms.boot(client(1));
+  vms.unplug(client(1));
+  await two.cocoonNet("move", USED, "--to", "node-2");
+
+  const wait = `moved to other nodes are back: ${USED}`;
+  expect(await one.cocoonNet("pool", "remove", BLOCK)).toContain(wait);
+  await expect.poll(() => one.cocoonNet("status")).toContain(wait);
+});
+
 test("the move of an unused address ends, and the address is allocated only if the block is kept", async () => {
   await using cluster = await localCluster("etcd", [[], []], { parent: "10.94.0.0/16" });
   const [one, two] = [cluster.nodes[0]!, cluster.nodes[1]!];
