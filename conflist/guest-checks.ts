@@ -72,7 +72,7 @@ const readStored = (path: string): Promise<z.output<typeof schema> | undefined> 
     path,
     schema,
     MAX_BYTES,
-    () => new Error("it must be JSON with guestIsolation and guestMacCheck"),
+    () => new Error("it must be JSON with valid guard settings"),
   ).catch((thrown: unknown) => {
     throw hasCode(thrown, "EACCES") ? thrown : damaged(path, asError(thrown).message);
   });
