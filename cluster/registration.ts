@@ -119,14 +119,11 @@ export async function register(
     const own = named.filter((block) => block.epoch === epoch);
     const left = own.filter((block) => restores !== true && isLeft(seen.view, block, subnet));
     const isUsual = subnet.length === seen.config.prefixLength;
+    const living = JSON.stringify({ instance: identity.instance, bootId, broker, nic, features });
     const changes: KeyChange[] = [
       { key: keys.nodes(node), value: JSON.stringify(record) },
       { key: keys.subnets(node), value: formatPrefix(subnet) },
-      {
-        key: keys.sessions(node),
-        value: JSON.stringify({ instance: identity.instance, bootId, broker, nic, features }),
-        session,
-      },
+      { key: keys.sessions(node), value: living, session },
       ...[subnet, ...(inherits?.blocks ?? [])].map((prefix) => ({
         key: keys.block(prefix),
         value: JSON.stringify({ node, epoch }),
@@ -157,7 +154,7 @@ export async function register(
       ],
       clusterBlocks: seen.view.blocks.length - own.length,
       singles: own.flatMap(({ prefix }) => (isSingle(prefix) ? prefixAddress(prefix) : [])),
-      fence: { key: keys.sessions(node), is: outcome.revision },
+      fence: { key: keys.sessions(node), is: outcome.revision, value: living },
     };
     if (isUsual || !(await wasTaken(store, keys, { prefix: subnet, node, epoch }))) return member;
     await store.transaction({

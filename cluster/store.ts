@@ -49,6 +49,11 @@ export interface Condition {
   readonly key: string;
   /** The revision that it has; or that it is there, or not. */
   readonly is: Revision | "present" | "absent";
+  /**
+   * The key's value at that revision. A restored etcd can give the same revision to another value, so its backend compares both.
+   * The other backends detect such a store themselves.
+   */
+  readonly value?: string;
 }
 
 /** Puts the key, or deletes it where there is no value. With a session the key goes when the session ends. */

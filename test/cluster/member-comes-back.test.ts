@@ -83,7 +83,10 @@ test("a store that was away for longer than a session has the node again, and al
   await waitFor(() => node.troubles.includes("the store is away"), { what: "its complaint" });
   node.mend();
   const after = await node.member(2);
-  expect(after).toEqual({ ...before, fence: { ...before.fence, is: after.fence.is } });
+  expect(after).toEqual({
+    ...before,
+    fence: { ...before.fence, is: after.fence.is, value: after.fence.value },
+  });
   await node.isTold("10.1.7.5");
   expect(node.troubles.at(-1)).toBe("none");
 });

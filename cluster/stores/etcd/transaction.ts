@@ -11,6 +11,7 @@ const EQUAL = 0;
 const GREATER = 1;
 const CREATE = 1;
 const MOD = 2;
+const VALUE = 3;
 
 export interface Marks {
   /** Outlives ten minutes from now. */
@@ -35,7 +36,7 @@ export function requestOf(space: Space, transaction: Transaction, marks: Marks):
       isAbsent(made.key),
       isAbsent(refused.key),
       ...(marks.acknowledged === undefined ? [] : [isPresent(acknowledged)]),
-      ...conditions.map((condition) => compareOf(space, condition)),
+      ...conditions.flatMap((condition) => comparesOf(space, condition)),
     ],
     success: [{ request_put: made }, ...changes.map((change) => changeOf(space, change))],
     failure: [readOf(made.key), readOf(acknowledged), { request_put: refused }, ...found],
@@ -72,11 +73,14 @@ const isAbsent = (key: string): Message<"Compare"> => ({
 });
 const isPresent = (key: string): Message<"Compare"> => ({ ...isAbsent(key), result: GREATER });
 
-function compareOf(space: Space, { key, is }: Condition): Message<"Compare"> {
+function comparesOf(space: Space, { key, is, value }: Condition): Message<"Compare">[] {
   const name = space.keyOf(key);
-  if (is === "absent") return isAbsent(name);
-  if (is === "present") return isPresent(name);
-  return { key: name, result: EQUAL, target: MOD, mod_revision: `${is}` };
+  if (is === "absent") return [isAbsent(name)];
+  if (is === "present") return [isPresent(name)];
+  const revision = { key: name, result: EQUAL, target: MOD, mod_revision: `${is}` };
+  return value === undefined
+    ? [revision]
+    : [revision, { key: name, result: EQUAL, target: VALUE, value }];
 }
 
 function changeOf(space: Space, change: KeyChange): Message<"Operation"> {

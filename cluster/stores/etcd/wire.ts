@@ -36,6 +36,7 @@ const MESSAGES = {
     key: [3, "string"],
     create_revision: [5, "int64"],
     mod_revision: [6, "int64"],
+    value: [7, "string"],
   },
   TxnRequest: {
     compare: [1, "Compare[]"],
