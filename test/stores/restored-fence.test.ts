@@ -35,7 +35,7 @@ test("a member cannot write under another machine's session of the same revision
   await server.kill();
   await cp(server.folder, backup, { recursive: true });
   await rm(server.folder, { recursive: true });
-  await server.start();
+  server.start();
   const later = await joinNewCluster("later");
   expect(later.fence.is).toBe(earlier.fence.is);
   expect(await later.write()).toMatchObject({ made: true });
@@ -43,6 +43,6 @@ test("a member cannot write under another machine's session of the same revision
   await server.kill();
   await rm(server.folder, { recursive: true });
   await cp(backup, server.folder, { recursive: true });
-  await server.start();
+  server.start();
   expect(await later.write()).toMatchObject({ made: false });
 });
