@@ -12,16 +12,21 @@ import { holdingsOf } from "#state/pool-holdings.ts";
 import type { Context } from "./context.ts";
 import { makeStateFolder } from "./state-folder.ts";
 
-/** Without `dryRun` the subnet is the node's from now on. */
+/** Without `dryRun` the subnet is the node's from now on. `nic`: the primary NIC of a node without a cloud. */
 export async function planInCluster<Plan>(
   context: Context,
   config: Config,
-  options: Omit<ClusterSubnetOptions<Plan>, "open">,
+  {
+    nic,
+    ...options
+  }: Pick<ClusterSubnetOptions<Plan>, "dryRun" | "plan"> & { readonly nic?: string | undefined },
 ): Promise<Plan> {
+  const warn = (text: string): void => context.terminal.err(`warning: ${text}\n`);
+  const link = nic === undefined ? undefined : { nic, warn };
   if (!options.dryRun) await makeStateFolder(config.stateDir);
   const { planWithSubnet } = await import("#broker/offline/cluster-subnet.ts");
   return context.terminal.progress("asking the cluster for the subnet", () =>
-    planWithSubnet(config, { ...options, open: () => context.store(config) }),
+    planWithSubnet(config, { ...options, link, open: () => context.store(config) }),
   );
 }
 

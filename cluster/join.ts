@@ -32,6 +32,7 @@ export interface Newcomer {
   readonly serves?: boolean;
   readonly supersedes?: Registration["supersedes"];
   readonly networks?: Registration["networks"];
+  readonly isServed?: Registration["isServed"];
   readonly about: Partial<NodeRecord>;
   readonly inherits?: Inheritance;
   readonly broker?: Registration["broker"];

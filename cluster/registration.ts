@@ -11,10 +11,10 @@ import {
   parsePrefix,
   prefixAddress,
 } from "#core/address/prefix.ts";
-import { type Applicant, type Block, type ClusterView, admit } from "#core/cluster/membership.ts";
+import type { Applicant, Block, ClusterView } from "#core/cluster/membership.ts";
 import type { Feature } from "#core/cluster/move.ts";
 import { BrokerError } from "#core/errors.ts";
-import { admissionError, noCluster } from "./admission-error.ts";
+import { noCluster } from "./admission-error.ts";
 import { claimedByOthers } from "./claimed-blocks.ts";
 import { type Keys, parseBlock } from "./keys.ts";
 import { orphanedPrefixes } from "#cluster/moves/orphans.ts";
@@ -23,6 +23,7 @@ import { predecessorsAfter } from "./predecessors.ts";
 import { readNamed } from "./read-all.ts";
 import { awaitRecovery } from "./recovery.ts";
 import { understood } from "./understood.ts";
+import { type Candidate, admitUnserved } from "./unserved-block.ts";
 import {
   type ClusterConfig,
   type NodeRecord,
@@ -39,7 +40,7 @@ export const MAX_BLOCKS = 65_536;
 /** Others were faster each time: at 200 nodes that register at once three tries are many. */
 const MAX_TRIES = 32;
 
-export interface Registration extends Applicant {
+export interface Registration extends Candidate {
   readonly session: Session;
   /** What the node says of itself, beside its identity. */
   readonly about: Partial<NodeRecord>;
@@ -90,12 +91,10 @@ export async function register(
     const seen = await look(store, keys, registration);
     // The challenged broker has answered after all.
     const isAnswered = seen.record?.clones?.includes(registration.broker ?? "") === true;
-    const admission = admit(
+    const { epoch, subnet, held } = await admitUnserved(
       isAnswered ? { ...registration, supersedes: undefined } : registration,
       seen.view,
     );
-    if ("refused" in admission) throw admissionError(admission, registration);
-    const { epoch, subnet, held } = admission;
     if (seen.isRecovering && !held && registration.serves !== true) {
       await awaitRecovery(store, keys);
       continue;
@@ -207,10 +206,8 @@ async function wasTaken(store: Store, keys: Keys, own: Block): Promise<boolean> 
 }
 
 /** The subnet that the node would be given now. Changes nothing; throws as {@link register} does. */
-export async function foresee(store: Store, keys: Keys, applicant: Applicant): Promise<Prefix> {
-  const admission = admit(applicant, (await look(store, keys, applicant)).view);
-  if ("refused" in admission) throw admissionError(admission, applicant);
-  return admission.subnet;
+export async function foresee(store: Store, keys: Keys, candidate: Candidate): Promise<Prefix> {
+  return (await admitUnserved(candidate, (await look(store, keys, candidate)).view)).subnet;
 }
 
 interface Look {

@@ -1,6 +1,7 @@
 // The outside world on one page: what the broker needs of it, in the words of the domain.
 
 import type { Ip, Mac } from "#core/address/address.ts";
+import type { Prefix } from "#core/address/prefix.ts";
 import type { RouteChange } from "#core/decide/effects.ts";
 import type { Attachment } from "#core/ledger/lease.ts";
 import type { Change, LedgerRecord } from "#core/ledger/record.ts";
@@ -169,3 +170,6 @@ export interface LinkWitness {
   /** Addresses move across routers, which ARP does not pass. */
   readonly crossesRouters?: boolean;
 }
+
+/** Whether another machine serves the block. */
+export type IsServed = (block: Prefix) => Promise<boolean>;

@@ -15,6 +15,7 @@ import {
   isSamePrefix,
 } from "#core/holdings/holdings.ts";
 import type { Exclusively } from "#core/one-at-a-time.ts";
+import type { IsServed } from "#core/ports.ts";
 import { furtherBlocks, reserveBlocks, reserveNamed } from "#cluster/growth/further-blocks.ts";
 import { readCluster } from "#cluster/cluster-settings.ts";
 import { refuseCollision } from "#cluster/ipv6-prefix.ts";
@@ -30,6 +31,8 @@ interface Node extends BlockNode {
   readonly isPod: boolean;
   /** In CIDR notation, also of links that are down or have no carrier. */
   readonly hostAddresses: () => Promise<readonly string[]>;
+  /** Undefined in a cloud, which itself refuses another machine's block. */
+  readonly askLink: (() => IsServed) | undefined;
 }
 export type AddBlock = (request: BlockRequest) => Promise<BlockAnswer>;
 
@@ -81,7 +84,7 @@ async function addBlock(node: Node, request: BlockRequest): Promise<BlockAnswer>
     store !== undefined &&
     !isCloud(file.platform) &&
     (await readCluster(store.central)).config.routes === true;
-  const block = store === undefined || dryRun ? named : await claim(store, file, named);
+  const block = store === undefined || dryRun ? named : await claim(node, store, file, named);
   if (dryRun || block === undefined) return answer(block, steps);
   await attach(work, [block], true);
   node.telemetry.record({ event: "pool.grown", blocks: [formatPrefix(block)] });
@@ -166,6 +169,7 @@ async function refuseForeignAlias(
 
 /** A block that an interrupted attempt claimed is used first. */
 async function claim(
+  { askLink }: Node,
   { central, member }: StoreMember,
   file: PoolFile,
   named: Prefix | undefined,
@@ -176,7 +180,7 @@ async function claim(
   );
   if (claimed !== undefined) return claimed.prefix;
   const [block] = await (named === undefined
-    ? reserveBlocks(central, member, 1)
+    ? reserveBlocks(central, member, 1, askLink?.())
     : reserveNamed(central, member, named));
   return block;
 }

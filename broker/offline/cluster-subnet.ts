@@ -19,6 +19,8 @@ import type { CentralStore } from "#cluster/central-store.ts";
 import { readBlocks } from "#cluster/registration.ts";
 import type { Config } from "#config/load.ts";
 import { readBootId } from "#broker/linux/boot.ts";
+import type { LinkChoice } from "#broker/linux/evidence/link-question.ts";
+import { servedOnLink } from "#broker/linux/evidence/served-blocks.ts";
 import { openNetlink } from "#broker/linux/netlink/netlink.ts";
 import { hostAddresses } from "#broker/linux/peer-routes.ts";
 import { lockProvisioning } from "#state/instance-lock.ts";
@@ -29,6 +31,8 @@ import { isUntouched } from "#state/provisioning-journal.ts";
 export interface ClusterSubnetOptions<Plan> {
   readonly open: () => Promise<CentralStore>;
   readonly dryRun: boolean;
+  /** Where to ask whether another machine serves the subnet. Undefined in a cloud. */
+  readonly link?: Pick<LinkChoice, "nic" | "warn"> | undefined;
   /** What is to be done with a subnet; throws when it cannot be. `ipv6Prefix`: the cluster's, if it has one. */
   readonly plan: (subnet: string, ipv6Prefix?: string) => Plan;
 }
@@ -90,13 +94,14 @@ export async function freeFurther(
 /** Makes the plan with the subnet that the node has from now on; with `dryRun`, with the one that it would get. */
 export async function planWithSubnet<Plan>(
   config: Config,
-  { open, dryRun, plan }: ClusterSubnetOptions<Plan>,
+  { open, dryRun, link, plan }: ClusterSubnetOptions<Plan>,
 ): Promise<Plan> {
   const central = await open();
   await using _store = central.store;
   await using netlink = openNetlink();
   const newcomer = {
     networks: (await hostAddresses(netlink, config.bridge)).map(({ network }) => network),
+    isServed: link && servedOnLink(netlink, link),
     ...newcomerOf(config),
     bootId: readBootId(),
     subnet: config.subnet === undefined ? undefined : parsePrefix(config.subnet),

@@ -1,12 +1,14 @@
 // Wires the owner of the node's addresses, and the parts that change its blocks: `pool add`, `pool remove` and growth.
 
 import { oneAtATime } from "#core/one-at-a-time.ts";
+import { isCloud } from "#core/platforms.ts";
 import { type AddBlock, blockAdder } from "#broker/addresses/add-block.ts";
 import type { BlockNode } from "#broker/addresses/block-node.ts";
 import { nodeGrower } from "#broker/addresses/node-grower.ts";
 import { type AddressOwner, createAddressOwner } from "#broker/addresses/owner.ts";
 import { type BlockRemover, blockRemover } from "#broker/addresses/remove-block.ts";
 import { watchFolders } from "#broker/linux/evidence/folder-watch.ts";
+import { servedOnLink } from "#broker/linux/evidence/served-blocks.ts";
 import { openLinks } from "#broker/linux/links.ts";
 import type { Task } from "#broker/task.ts";
 import type { Network } from "./network.ts";
@@ -48,8 +50,12 @@ export function wireBlocks(
     (await openLinks(netlink).observe()).flatMap((link) =>
       link.addresses.map(({ ip, length }) => `${ip}/${length}`),
     );
+  const { platform, primaryNIC: nic } = addresses.file;
+  const askLink = isCloud(platform)
+    ? undefined
+    : () => servedOnLink(netlink, { nic, warn: (text) => telemetry.log.warn(text) });
   return {
-    add: blockAdder({ ...node, isPod: config.kubernetes, hostAddresses }, exclusively),
+    add: blockAdder({ ...node, isPod: config.kubernetes, hostAddresses, askLink }, exclusively),
     remove: remover.remove,
     tasks: grower === undefined ? [remover] : [grower, remover],
   };

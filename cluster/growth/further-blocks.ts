@@ -12,6 +12,7 @@ import { chooseSubnet } from "#core/cluster/choose-subnet.ts";
 import { type Block, isOutdated, rivalsOf } from "#core/cluster/membership.ts";
 import { BrokerError } from "#core/errors.ts";
 import { isSame } from "#core/cluster/move.ts";
+import type { IsServed } from "#core/ports.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { claimedByOthers } from "#cluster/claimed-blocks.ts";
 import { readWithin } from "#cluster/read-addresses.ts";
@@ -23,6 +24,7 @@ import { setAside } from "#cluster/set-aside.ts";
 import { settle } from "#cluster/settle.ts";
 import { type KeyChange, MAX_OPERATIONS } from "#cluster/store.ts";
 import { understood } from "#cluster/understood.ts";
+import { chooseUnserved } from "#cluster/unserved-block.ts";
 import { admissionError } from "#cluster/admission-error.ts";
 
 /** Others that were faster each time. */
@@ -74,14 +76,19 @@ export async function reserveBlocks(
   central: CentralStore,
   member: NamedMember,
   count: number,
+  isServed?: IsServed,
 ): Promise<readonly Prefix[]> {
   const spared = await orphanedPrefixes(central);
-  return takeFree(central, member, (config, blocks) => {
+  return takeFree(central, member, async (config, blocks) => {
     const taken = blocks.map(({ prefix }) => prefix);
     const found: Prefix[] = [];
     for (let number = 0; number < count; number++) {
       // Anywhere: one that the cloud refuses is not the next choice too, and nodes that grow at once seldom want the same one.
-      const next = chooseSubnet({ ...config, spared }, randomUUID(), [...taken, ...found]);
+      const next = await chooseUnserved(
+        (served) =>
+          chooseSubnet({ ...config, spared }, randomUUID(), [...taken, ...found, ...served]),
+        isServed,
+      );
       if (next === undefined) break;
       found.push(next);
     }
@@ -112,11 +119,16 @@ export async function restoreBlocks(
   });
 }
 
+type Choose<Taken> = (
+  config: ClusterConfig,
+  blocks: readonly Taken[],
+) => readonly Prefix[] | Promise<readonly Prefix[]>;
+
 /** For blocks that the node does not hold yet. Other nodes may hold some whose keys the store has lost. */
 async function takeFree(
   central: CentralStore,
   member: NamedMember,
-  choose: (config: ClusterConfig, blocks: readonly Block[]) => readonly Prefix[],
+  choose: Choose<Block>,
 ): Promise<readonly Prefix[]> {
   const { store, keys } = central;
   await awaitRecovery(store, keys);
@@ -127,7 +139,7 @@ async function takeFree(
 async function take(
   { store, keys }: CentralStore,
   member: NamedMember,
-  choose: (config: ClusterConfig, blocks: readonly KnownBlock[]) => readonly Prefix[],
+  choose: Choose<KnownBlock>,
 ): Promise<readonly Prefix[]> {
   for (let tries = 0; tries < MAX_TRIES; tries++) {
     const looked = [keys.config, keys.unusual];
@@ -136,7 +148,7 @@ async function take(
     if (config === undefined)
       throw new BrokerError("no-pool", `${keys.shown(keys.config)} is missing`);
     const blocks = await readBlocks(store, keys);
-    const chosen = choose(config, blocks);
+    const chosen = await choose(config, blocks);
     const revisions = new Map(blocks.map(({ prefix, revision }) => [keys.block(prefix), revision]));
     const { node, epoch } = member;
     const taken = await setAside(
