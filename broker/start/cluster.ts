@@ -62,6 +62,7 @@ export async function wireCluster(
     },
     store,
   );
+  host.addresses.onChange(() => membership.touch());
   const tasks = ipv6 === undefined ? [membership] : [membership, ipv6];
   if (!config.reclaimer) return { membership, tasks };
   const { nodeReclaimer } = await import("#broker/cluster/node-reclaimer.ts");
