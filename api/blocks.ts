@@ -21,6 +21,8 @@ export const blockAnswer = z.object({
   size: z.number(),
   /** The other nodes of the cluster route the block by themselves. */
   routedByNodes: z.optional(z.boolean()),
+  /** The node had the block already. It now stays until an operator removes it. */
+  kept: z.optional(z.boolean()),
 });
 export type BlockAnswer = z.infer<typeof blockAnswer>;
 

@@ -63,7 +63,7 @@ async function addBlock(node: Node, request: BlockRequest): Promise<BlockAnswer>
   if (named !== undefined && isOpen(file, named)) {
     if (furtherBlock(holdingsOf(file), named)?.state === "open") return answer(named, []);
     if (!dryRun) await owner.change((before) => keepBlock(before, named));
-    return answer(named, ["pool.json"]);
+    return { ...answer(named, ["pool.json"]), kept: true };
   }
   refuseImpossible(file, request, store !== undefined, node.isPod);
   if (named !== undefined) {

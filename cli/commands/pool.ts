@@ -83,13 +83,13 @@ function removalInWords({ subnet, dryRun, removed, leased, moved, size }: Remova
 }
 
 function inWords(
-  { subnet = "a free block", dryRun, steps, size, routedByNodes }: BlockAnswer,
+  { subnet = "a free block", dryRun, steps, size, routedByNodes, kept = false }: BlockAnswer,
   attached: boolean,
 ): string {
   if (steps.length === 0) return `The pool already has ${subnet}.\n`;
   if (dryRun) return `${DRY_RUN}Would add ${subnet} (${steps.join(", ")}).\n`;
   const routing =
-    attached || steps.includes("cloud")
+    attached || kept || steps.includes("cloud")
       ? ""
       : routedByNodes === true
         ? "The other nodes route the block by themselves.\n"
