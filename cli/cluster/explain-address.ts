@@ -6,6 +6,7 @@ import { containsIp, formatPrefix } from "#core/address/prefix.ts";
 import { leaseAddress } from "#core/address/twin.ts";
 import { isStatic } from "#core/ledger/static-lease.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
+import { claimedByOthers } from "#cluster/claimed-blocks.ts";
 import { type FoundAddress, findAddress } from "#cluster/find-address.ts";
 import { type PlanEntry, planAround } from "#cluster/find-in-plan.ts";
 import { nameReservedAt } from "#cluster/moves/reserved-names.ts";
@@ -57,6 +58,8 @@ interface Explained extends FoundAddress {
   readonly reservedFor: string | undefined;
   /** The holder of any reservation, such as `MAC 52:54:00:00:00:01`. */
   readonly reservation: string | undefined;
+  /** A machine that has the address, although the store records no block for it. */
+  readonly claimedBy: string | undefined;
 }
 
 async function explain(central: CentralStore, asked: Ip): Promise<Explained> {
@@ -69,8 +72,11 @@ async function explain(central: CentralStore, asked: Ip): Promise<Explained> {
     nameReservedAt(central, ip),
   ]);
   const range = valueIn(entry, readClusterConfig)?.parents.find((one) => containsIp(one, ip));
+  const claims =
+    found.blocks.length > 0 ? [] : await claimedByOthers(central.store, central.keys, "");
   return {
     ...found,
+    claimedBy: claims.find(({ prefix }) => containsIp(prefix, ip))?.node,
     ipv6: twinIn(twins, ip),
     plan,
     range: range && formatPrefix(range),
@@ -109,8 +115,9 @@ function planPair({
 }
 
 /** Of an address that no node has leased. */
-function stateInPlan({ plan, range, blocks, reservation }: Explained): string {
+function stateInPlan({ plan, range, blocks, reservation, claimedBy }: Explained): string {
   if (reservation !== undefined) return "reserved";
+  if (claimedBy !== undefined) return `may be in use on ${claimedBy}`;
   if (range !== undefined || blocks.length > 0) return "free, according to the store";
   const holder = plan.find(({ kind }) => kind !== "IPPool");
   if (holder?.coolDownUntil !== undefined) return `cooling down until ${holder.coolDownUntil}`;

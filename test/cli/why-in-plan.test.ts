@@ -1,6 +1,7 @@
 // why --cluster with names, and with addresses that no node has.
 
 import { expect, test } from "vitest";
+import { settle } from "#cluster/settle.ts";
 import { poolAt } from "#core/ipam/identity.ts";
 import { openBooks } from "#serve/books/open-books.ts";
 import { systemClock } from "#service/system-clock.ts";
@@ -33,4 +34,15 @@ test("why --cluster follows a name from the company's pool down to the lease", a
   expect(await why("10.0.0.9")).toMatch(/web has.*claimed/s);
   expect(await why("10.9.0.9")).toContain("not allocated by pool company");
   expect(await why("172.20.0.9")).toContain("outside every pool");
+});
+
+test("why --cluster does not call the addresses of a refused machine free", async () => {
+  await using cluster = await smallCluster();
+  const run = (line: string) => runHere([...line.split(" "), "--store", cluster.address]);
+  await run("cluster init --parent 10.1.0.0/16");
+  const { store, keys } = cluster.central;
+  const value = JSON.stringify({ node: "a", instance: "second", blocks: ["10.1.7.0/24"] });
+  await settle(store, [], [{ key: keys.unregistered("broker"), value }]);
+  expect((await run("why --cluster 10.1.7.9")).out).toContain("may be in use on a (unregistered)");
+  expect((await run("why --cluster 10.1.8.9")).out).toContain("free, according to the store");
 });
