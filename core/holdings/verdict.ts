@@ -16,6 +16,8 @@ const REASONS = {
   // Of some addresses.
   withheld: { answer: "renew" },
   draining: { answer: "renew" },
+  // In a draining block, and on another node.
+  "draining-away": { answer: "renew" },
   // Of a member of a cluster.
   "given-up": { answer: "renew" },
   replaced: { answer: "renew" },
@@ -95,9 +97,9 @@ function addressReason({ withheld = [] }: Facts, subject: Subject): Reason | und
   if (subject === "all") return withheld.length > 0 ? WITHHELD : undefined;
   const { ip, holdings } = subject;
   if (withheld.some((block) => containsIp(block, ip))) return WITHHELD;
-  return holdings.further.some((block) => isBeingRemoved(block) && containsIp(block.subnet, ip))
-    ? DRAINING
-    : undefined;
+  if (!holdings.further.some((block) => isBeingRemoved(block) && containsIp(block.subnet, ip)))
+    return undefined;
+  return holdings.away.includes(ip) ? { ...DRAINING, code: "draining-away" } : DRAINING;
 }
 
 /** The first reason wins. */

@@ -21,6 +21,8 @@ test("pool remove and status name the moved address for which the block waits", 
   const wait = `moved to other nodes are back: ${USED}`;
   expect(await one.cocoonNet("pool", "remove", BLOCK)).toContain(wait);
   await expect.poll(() => one.cocoonNet("status")).toContain(wait);
+  const { pool } = JSON.parse(await one.cocoonNet("status", "-o", "json"));
+  expect(pool).toMatchObject({ size: 253, free: 253, quarantined: 0 });
 });
 
 test("the move of an unused address ends, and the address is allocated only if the block is kept", async () => {
