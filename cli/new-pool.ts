@@ -75,7 +75,7 @@ export function subnetInCluster(
     return `${subnet} is no longer this machine's in the cluster; to join again, run init or adopt, with a new --node-name if another machine is ${nodeName} now`;
   if (member?.ended !== undefined)
     return `${subnet} stays assigned to this machine's ended epoch; to free it, run ${forgetting(`${nodeName}@${member.epoch}`)}`;
-  return `${subnet} stays assigned to ${nodeName} in the cluster, so that the node can be set up again; to free it, run ${forgetting(nodeName)}`;
+  return `${subnet} stays assigned to ${nodeName} in the cluster, so that the node can be set up again; if cocoon-net nodes still lists it, free it with ${forgetting(nodeName)}`;
 }
 
 const forgetting = (node: string): string => `cocoon-net node forget ${node}`;

@@ -38,7 +38,7 @@ export async function chooseUnserved(
     "pool-exhausted",
     `no unused block was found: other machines serve ${listFirst(served.map(formatPrefix), 4)}, which the store lists as free`,
     {
-      hint: "add a range with cocoon-net cluster edit, or run cocoon-net teardown on a machine that has left the cluster. To take such a block anyway, name it",
+      hint: "add a range with cocoon-net cluster edit, or run cocoon-net teardown on a machine that has left the cluster. After a restore, start the missing nodes' brokers. A block that you name (adopt --subnet, pool add BLOCK) is not checked, and may duplicate addresses",
     },
   );
 }

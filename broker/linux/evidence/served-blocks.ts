@@ -22,7 +22,7 @@ export function servedOnLink(
       warn(`cannot ask by ARP whether another machine serves ${name}: ${inWords(thrown)}`);
     });
     if (mac === undefined) return false;
-    warn(`${name} is free in the store, but is not taken: the machine ${mac} has ${gateway}`);
+    warn(`skipped ${name}: the store lists it as free, but the machine ${mac} has ${gateway}`);
     return true;
   }
 

@@ -40,7 +40,7 @@ export function openFrameSocket(): number {
   const fd = socketCalls.socket(AF_PACKET, SOCK_RAW | CLOEXEC | NONBLOCK, 0);
   if (fd >= 0) return fd;
   throw new BrokerError("system-failure", `cannot open a packet socket (errno ${lastErrno()})`, {
-    hint: "the broker needs CAP_NET_RAW and AF_PACKET; check the unit's restrictions",
+    hint: "run as root. The broker needs CAP_NET_RAW and AF_PACKET; check the unit's restrictions",
   });
 }
 
