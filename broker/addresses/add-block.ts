@@ -16,7 +16,12 @@ import {
 } from "#core/holdings/holdings.ts";
 import type { Exclusively } from "#core/one-at-a-time.ts";
 import type { IsServed } from "#core/ports.ts";
-import { furtherBlocks, reserveBlocks, reserveNamed } from "#cluster/growth/further-blocks.ts";
+import {
+  type Reserving,
+  furtherBlocks,
+  reserveBlocks,
+  reserveNamed,
+} from "#cluster/growth/further-blocks.ts";
 import { readCluster } from "#cluster/cluster-settings.ts";
 import { refuseCollision } from "#cluster/ipv6-prefix.ts";
 import { machineOf } from "#cluster/machine-record.ts";
@@ -84,8 +89,10 @@ async function addBlock(node: Node, request: BlockRequest): Promise<BlockAnswer>
     store !== undefined &&
     !isCloud(file.platform) &&
     (await readCluster(store.central)).config.routes === true;
-  const block = store === undefined || dryRun ? named : await claim(node, store, file, named);
-  if (dryRun || block === undefined) return answer(block, steps);
+  const how = { dryRun, isServed: node.askLink?.() };
+  const block = store === undefined ? named : await claim(store, file, named, how);
+  // The cluster chooses at random, so the real run may get another block.
+  if (dryRun || block === undefined) return answer(named, steps);
   await attach(work, [block], true);
   node.telemetry.record({ event: "pool.grown", blocks: [formatPrefix(block)] });
   return { ...answer(block, steps), ...(routedByNodes && { routedByNodes }) };
@@ -169,10 +176,10 @@ async function refuseForeignAlias(
 
 /** A block that an interrupted attempt claimed is used first. */
 async function claim(
-  { askLink }: Node,
   { central, member }: StoreMember,
   file: PoolFile,
   named: Prefix | undefined,
+  how: Reserving,
 ): Promise<Prefix | undefined> {
   const claimed = (await furtherBlocks(central, member)).find(
     ({ prefix, leaving }) =>
@@ -180,7 +187,7 @@ async function claim(
   );
   if (claimed !== undefined) return claimed.prefix;
   const [block] = await (named === undefined
-    ? reserveBlocks(central, member, 1, askLink?.())
-    : reserveNamed(central, member, named));
+    ? reserveBlocks(central, member, 1, how)
+    : reserveNamed(central, member, named, how));
   return block;
 }

@@ -48,13 +48,21 @@ export async function furtherBlocks(
   );
 }
 
+export interface Reserving {
+  /** Chooses and refuses as usual, and writes nothing. */
+  readonly dryRun?: boolean;
+  /** Asked about a block that the cluster chooses. */
+  readonly isServed?: IsServed | undefined;
+}
+
 /** This very block. It must be one that the cluster could choose itself, so that two nodes that race for it write the same key. */
 export function reserveNamed(
   central: CentralStore,
   member: NamedMember,
   block: Prefix,
+  how: Reserving = {},
 ): Promise<readonly Prefix[]> {
-  return takeFree(central, member, ({ parents, prefixLength, reserved }, blocks) => {
+  return takeFree(central, member, how, ({ parents, prefixLength, reserved }, blocks) => {
     const other = blocks.find(({ prefix }) => overlaps(prefix, block));
     const fits =
       block.length === prefixLength &&
@@ -76,10 +84,10 @@ export async function reserveBlocks(
   central: CentralStore,
   member: NamedMember,
   count: number,
-  isServed?: IsServed,
+  how: Reserving = {},
 ): Promise<readonly Prefix[]> {
   const spared = await orphanedPrefixes(central);
-  return takeFree(central, member, async (config, blocks) => {
+  return takeFree(central, member, how, async (config, blocks) => {
     const taken = blocks.map(({ prefix }) => prefix);
     const found: Prefix[] = [];
     for (let number = 0; number < count; number++) {
@@ -87,7 +95,7 @@ export async function reserveBlocks(
       const next = await chooseUnserved(
         (served) =>
           chooseSubnet({ ...config, spared }, randomUUID(), [...taken, ...found, ...served]),
-        isServed,
+        how.isServed,
       );
       if (next === undefined) break;
       found.push(next);
@@ -128,18 +136,20 @@ type Choose<Taken> = (
 async function takeFree(
   central: CentralStore,
   member: NamedMember,
+  { dryRun }: Reserving,
   choose: Choose<Block>,
 ): Promise<readonly Prefix[]> {
   const { store, keys } = central;
   await awaitRecovery(store, keys);
   const claimed = await claimedByOthers(store, keys, member.node);
-  return take(central, member, (config, blocks) => choose(config, [...blocks, ...claimed]));
+  return take(central, member, (config, blocks) => choose(config, [...blocks, ...claimed]), dryRun);
 }
 
 async function take(
   { store, keys }: CentralStore,
   member: NamedMember,
   choose: Choose<KnownBlock>,
+  dryRun = false,
 ): Promise<readonly Prefix[]> {
   for (let tries = 0; tries < MAX_TRIES; tries++) {
     const looked = [keys.config, keys.unusual];
@@ -156,6 +166,7 @@ async function take(
       config,
       chosen.map((prefix) => ({ prefix, node, epoch })),
     );
+    if (dryRun) return chosen;
     const conditions = [
       member.fence,
       ...looked.map((key, index) => ({ key, is: seen[index]?.revision ?? "absent" }) as const),

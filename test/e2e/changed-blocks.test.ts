@@ -37,3 +37,14 @@ test("why names a draining block, and keeping the block asks for no new route", 
   expect.soft(await why("10.94.207.1")).toContain("not allocated here: gateway");
   expect.soft(await node.cocoonNet("pool", "add", BLOCK)).not.toContain("route");
 });
+
+test("a dry run of pool add claims nothing, and refuses what the real run refuses", async () => {
+  await using cluster = await localCluster("etcd", [[]], { parent: "10.94.0.0/23" });
+  const node = cluster.nodes[0]!;
+  const dryRun = (...block: string[]) => node.tryCocoonNet("pool", "add", ...block, "--dry-run");
+  await expect.poll(() => dryRun()).toMatchObject({ code: 0 });
+  expect((await node.cocoonNet("nodes")).match(/\/24/g)).toHaveLength(1);
+  expect.soft((await dryRun("10.99.0.0/24")).stderr).toContain("is not an unreserved /24");
+  await node.cocoonNet("pool", "add");
+  expect((await dryRun()).stderr).toContain("no block of the cluster's ranges is free");
+});

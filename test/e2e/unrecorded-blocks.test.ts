@@ -78,6 +78,7 @@ test("pool add does not take such a block, unless the operator names it", async 
   const add = (...block: string[]) =>
     first.cocoonNet("pool", "add", ...block, "-o", "json").catch((error) => error.message);
   await expect.poll(() => add("--dry-run")).not.toContain("cannot change its blocks");
+  expect.soft(await add("--dry-run")).toContain(`other machines serve ${lost}`);
   expect(await add()).toContain(`other machines serve ${lost}`);
   expect(JSON.parse(await add(lost)).subnet).toBe(lost);
 });
