@@ -49,6 +49,8 @@ test("pool add, pool remove, a move and a drain go as recorded", async () => {
   await add(one, BLOCK);
   await expect.poll(() => two.cocoonNet("leases", "--cluster")).toContain(ip);
   await two.cocoonNet("move", ip, "--to", "node-2");
+  // A move's first record has the store's copy of the lease, which is a second behind.
+  await expect.poll(() => two.cocoonNet("why", "--cluster", ip)).toMatch(/^mac /m);
   await two.cocoonNet("move", ip, "--to", "node-1");
   // The command waits until the VM has gone.
   await using drain = two.startCocoonNet("node", "drain", "node-1");
