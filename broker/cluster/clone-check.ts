@@ -44,7 +44,7 @@ export async function checkMachine(options: CloneCheckOptions): Promise<MachineV
   const isNewBoot = kept?.bootId !== bootId;
   const [own, actual, original] = await Promise.all([
     glance(options, isNewBoot ? AFTER_BOOT : AFTER_RESTART),
-    isNewBoot ? cloud?.ask() : undefined,
+    isNewBoot && cloud !== undefined ? askInstance(cloud) : undefined,
     link?.original(kept?.address, isNewBoot),
   ]);
   const isOriginal = actual !== undefined && actual === cloud?.instance;
@@ -68,6 +68,15 @@ export async function checkMachine(options: CloneCheckOptions): Promise<MachineV
   if (own?.session?.instance === instance && own.session.bootId !== bootId)
     await selfFence.conflict({ code: "old-session", why: oldSessionText(node) });
   return "unknown";
+}
+
+/** Asks twice for an ID that differs: an answer that was cut short is a valid ID too. */
+async function askInstance({
+  instance,
+  ask,
+}: NonNullable<CloneCheckOptions["cloud"]>): Promise<string | undefined> {
+  const first = await ask();
+  return first === undefined || first === instance ? first : ((await ask()) ?? first);
 }
 
 /** Without the store's word, the other nodes on the link show which addresses have left. Hosted ones may have gone home unseen. */
