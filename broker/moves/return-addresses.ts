@@ -18,6 +18,8 @@ import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import type { MovePorts } from "./move-ports.ts";
 
 const PERIOD: Millis = 5 * SECOND;
+/** A running node restores its block's lost key within this time. */
+const KEY_RESTORED: Millis = 3 * SECOND;
 /** An operator may move an address without a lease, for a VM that is yet to start. */
 const NEVER_LEASED: Millis = DAY;
 /** Each try in a cloud starts a process and asks the cloud. */
@@ -59,6 +61,8 @@ export function returnUnused(options: ReturnOptions): Returns {
   let due = new Map<Ip, Millis>();
   /** Addresses that have left pool.json, and that the store may still give to this node. */
   const leaving = new Map<Ip, string | undefined>();
+  /** Since when the store has had no node for each hosted block, by its gateway. */
+  let missing: ReadonlyMap<Ip, Millis> = new Map();
   const isLeased = (ip: Ip): boolean => ledger.lease(ip)?.state === "leased";
 
   /** A VM that restarts finds its cooling address here. Only a block without a node does not wait for that. */
@@ -110,6 +114,29 @@ export function returnUnused(options: ReturnOptions): Returns {
     leaving.delete(ip);
   }
 
+  /** Leaves out the blocks whose nodes may be about to restore their keys. */
+  async function homesOf(
+    joined: Joined,
+    blocks: readonly HeldBlock[],
+  ): Promise<ReadonlyMap<HeldBlock, string | undefined>> {
+    const { store, keys } = joined.central;
+    const homes = new Map<HeldBlock, string | undefined>();
+    const stillMissing = new Map<Ip, Millis>();
+    for (const block of blocks) {
+      const home = await homeOf(joined, block);
+      if (home === undefined) {
+        const [recovery] = await store.get([keys.recovery]);
+        if (recovery !== undefined) continue;
+        const since = missing.get(block.gateway) ?? now();
+        stillMissing.set(block.gateway, since);
+        if (now() - since < KEY_RESTORED) continue;
+      }
+      homes.set(block, home);
+    }
+    missing = stillMissing;
+    return homes;
+  }
+
   async function look(): Promise<void> {
     const joined = options.joined();
     if (joined === undefined) return;
@@ -118,8 +145,7 @@ export function returnUnused(options: ReturnOptions): Returns {
     const dueOf = (ip: Ip): Millis => (isLeased(ip) ? 0 : (due.get(ip) ?? now() + NEVER_LEASED));
     due = new Map(hostedIps.map((ip) => [ip, dueOf(ip)]));
     const homeless: Ip[] = [];
-    for (const block of hosted) {
-      const home = await homeOf(joined, block);
+    for (const [block, home] of await homesOf(joined, hosted)) {
       for (const ip of block.ips ?? []) {
         if (home === undefined && isLeased(ip)) homeless.push(ip);
         if (!isUnused(ip, home)) continue;

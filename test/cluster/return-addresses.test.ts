@@ -3,7 +3,7 @@
 import { expect, test, vi } from "vitest";
 import { ip } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
-import { DAY } from "#core/time.ts";
+import { DAY, MINUTE } from "#core/time.ts";
 import { returnUnused } from "#broker/moves/return-addresses.ts";
 import { moveAddress } from "#cluster/moves/make-move.ts";
 import { settle } from "#cluster/settle.ts";
@@ -57,6 +57,7 @@ test("a cloud that does not take a freed address is reported, and asked again", 
   const detach = vi.fn().mockRejectedValueOnce(refusal);
   const [undetached, returned] = [vi.fn(), vi.fn()];
   let file = two.pool();
+  let now = 0;
   const returns = returnUnused({
     node: TWO,
     ledger: two.ledger,
@@ -65,13 +66,53 @@ test("a cloud that does not take a freed address is reported, and asked again", 
     ports: { isPresent: () => false, left: vi.fn() },
     joined: () => ({ central: world, member: two.joined, ended: signal }),
     cloud: { move: () => expect.unreachable("a move without a home"), detach },
-    now: () => 0,
+    now: () => now,
     returned,
     homeless: vi.fn(),
     undetached,
   });
-  await returns.begin(signal);
+  for (now of [0, MINUTE]) await returns.begin(signal);
   expect([undetached.mock.calls, returned.mock.calls]).toEqual([[[[SPARE], refusal]], []]);
   await returns.begin(signal);
+  expect(returned.mock.calls).toEqual([[SPARE, undefined]]);
+});
+
+test("a block whose key is lost for a moment, or in a new cluster's first seconds, keeps its addresses", async () => {
+  await using world = await begin();
+  const [one, two] = [world.nodes[0]!, world.nodes[1]!];
+  await world.move(SPARE, TWO);
+  await one.kill();
+  const { store, keys } = world;
+  const { key, value } = (await store.get([keys.block(SUBNET)]))[0]!;
+  const { signal } = new AbortController();
+  const returned = vi.fn();
+  let file = two.pool();
+  let now = 0;
+  const returns = returnUnused({
+    node: TWO,
+    ledger: two.ledger,
+    holdings: () => holdingsOf(file),
+    owner: { write: async (change) => (file = editHoldings(change)(file)), settle: vi.fn() },
+    ports: { isPresent: () => false, left: vi.fn() },
+    joined: () => ({ central: world, member: two.joined, ended: signal }),
+    now: () => now,
+    returned,
+    homeless: vi.fn(),
+    undetached: vi.fn(),
+  });
+  async function lookAfter(...changes: { key: string; value?: string }[]) {
+    if (changes.length > 0) await settle(store, [], changes);
+    now += MINUTE;
+    await returns.begin(signal);
+  }
+
+  await lookAfter({ key });
+  await lookAfter({ key, value });
+  await lookAfter({ key });
+  await lookAfter({ key: keys.recovery, value: "{}" });
+  await lookAfter();
+  await lookAfter({ key: keys.recovery });
+  expect(returned.mock.calls).toEqual([]);
+  await lookAfter();
   expect(returned.mock.calls).toEqual([[SPARE, undefined]]);
 });
