@@ -9,6 +9,7 @@ import { readAll } from "#cluster/read-all.ts";
 import { readNodes } from "#cluster/read-nodes.ts";
 import { resumeReclaim } from "#cluster/reclaim/pause.ts";
 import { readReclaim } from "#cluster/reclaim/reclaim-view.ts";
+import { valueIn } from "#cluster/records.ts";
 import { type KnownBlock, readBlocks } from "#cluster/registration.ts";
 import { containsPrefix, formatPrefix, isSingle } from "#core/address/prefix.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
@@ -133,6 +134,12 @@ export async function compareBooks(world: World): Promise<void> {
       `${central.keys.root}/`,
       MAX_ENTRIES,
     );
+    // A broker returns an unused address when it has cooled down, which may be after the peace was made.
+    const returning = fresh.find(
+      (entry) =>
+        entry.key.startsWith(central.keys.moves()) && valueIn(entry, readMove)?.unused === true,
+    );
+    if (returning !== undefined) return `${returning.key} is on its way home`;
     // A node that has begun to take or give back a block shows it by then.
     await delay(LOOK_EVERY);
     const after = await look();
