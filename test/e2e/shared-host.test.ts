@@ -30,18 +30,19 @@ test("a pod and a VM that take over one address find no flows of its last holder
   const flows = () => inNode(listFlows).filter((line) => line.includes("sport=5000"));
   const release = () =>
     node.vms.send({ type: "release", mac: mac(1), ciaddr: ip, serverId: "10.94.0.1" });
-  const cooling = () =>
-    waitFor(async () => (await node.lease(ip))?.state === "cooling", { what: "the release" });
+  // The API shows a release before its commit. The route goes after the commit.
+  const released = () =>
+    waitFor(async () => (await node.routeOf(ip)) === "", { what: "the release" });
 
   await node.vms.boot(mac(1));
   addFlow();
   await release();
-  await cooling();
+  await released();
   await node.vms.boot(mac(1));
   expect(flows()).toHaveLength(1);
 
   await release();
-  await cooling();
+  await released();
   await node.broker.kill();
   await node.broker.start();
   const pod = { id: "pod", namespace: net.pod };
