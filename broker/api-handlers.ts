@@ -17,7 +17,6 @@ import type { Cni } from "#broker/cni/verbs.ts";
 import type { Effects } from "#broker/leasing/effect-handlers.ts";
 import type { Fsck } from "#broker/reconcile/fsck.ts";
 import type { SteadyClock } from "#broker/leasing/steady-clock.ts";
-import type { Holdings } from "#core/holdings/holdings.ts";
 import type { Leasing } from "#broker/leasing/writer.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import type { RecordedEvent, Telemetry } from "#broker/telemetry/telemetry.ts";
@@ -27,7 +26,6 @@ import {
   addressView,
   leaseViews,
   poolView,
-  withRemoval,
   withTwin,
 } from "#broker/api/views.ts";
 
@@ -38,7 +36,6 @@ export interface ApiHandlersOptions {
   readonly cni: Cni;
   readonly reservations: ApiHandlers["reservations"];
   readonly pool: Pool;
-  readonly holdings?: () => Holdings;
   readonly twins?: () => Twins | undefined;
   readonly telemetry: Telemetry;
   readonly health: Pick<Health, "unfit" | "notReady">;
@@ -89,10 +86,10 @@ export function createApiHandlers(options: ApiHandlersOptions): ApiHandlers {
       const present = await options.routeStands(ip);
       const hasNone = lease && (isHandedOver(leasing.ledger, pool, lease) || isOfGroup(lease));
       const mac = hasNone ? undefined : lease?.mac;
-      const { portOf, stateOf, holdings } = options;
+      const { portOf, stateOf } = options;
       const view = addressView(leasing.ledger, pool, ip, clock.ahead(), portOf, stateOf);
       return {
-        ...withTwin(twins, withRemoval(holdings?.(), view)),
+        ...withTwin(twins, view),
         route: { present, expected: lease?.state === "leased" && lease.routed },
         ...(mac === undefined ? {} : { neighbour: { mac } }),
         ...(usage === undefined ? {} : { usage }),

@@ -3,7 +3,6 @@
 import { assignedNameOf } from "#core/ledger/lease-name.ts";
 import { type Ip, type Mac, ip as toIp, ipFamily, ipToNumber } from "#core/address/address.ts";
 import { countCooling, countQuarantined, isHandedOver } from "#core/ledger/handed-over.ts";
-import { type Holdings, blockAround, isBeingRemoved } from "#core/holdings/holdings.ts";
 import { isServed, leasePoolOf } from "#core/ledger/static-hosts.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { type Lease, type Owner, describeOwner, dhcp6End } from "#core/ledger/lease.ts";
@@ -159,7 +158,7 @@ export function addressView(
     return { ip, excluded: HANDED_OVER };
   const offer = standingOffer(ledger, ip);
   const excluded =
-    lease === undefined && !isServed(ledger, pool, ip) ? exclusion(pool, ip) : undefined;
+    lease === undefined && !isServed(ledger, pool, ip) ? exclusion(ledger, pool, ip) : undefined;
   const shown =
     offer === undefined
       ? lease && leaseView(ledger, lease, ahead, portOf, stateOf)
@@ -188,26 +187,15 @@ export function withTwin<Answer extends Pick<AddressAnswer, "ip" | "lease">>(
   return { ...answer, ipv6, ...(answer.lease && { lease: { ...answer.lease, ipv6 } }) };
 }
 
-const OUTSIDE = "outside every pool";
-
-/** The pool lacks the unused addresses of a block that is being removed. */
-export function withRemoval<Answer extends Pick<AddressAnswer, "ip" | "excluded">>(
-  holdings: Holdings | undefined,
-  answer: Answer,
-): Answer {
-  const block = holdings && blockAround(holdings, toIp(answer.ip));
-  if (answer.excluded !== OUTSIDE || block === undefined || !isBeingRemoved(block)) return answer;
-  return { ...answer, excluded: `its block ${formatPrefix(block.subnet)} is being removed` };
-}
-
-function exclusion(pool: Pool, ip: Ip): string {
+function exclusion(ledger: Ledger, pool: Pool, ip: Ip): string {
   for (const { gateway, subnet } of pool.sets.flat()) {
     if (ip === gateway) return "gateway";
     const value = ipToNumber(ip);
     if (value === subnet.base) return "network address";
     if (subnet.family === 4 && value === prefixLast(subnet)) return "broadcast address";
   }
-  return OUTSIDE;
+  const verdict = ledger.verdictOn(ip);
+  return verdict.code === "draining" ? verdict.why : "outside every pool";
 }
 
 function offerView(offer: Offer, pool: Pool, ahead: Millis, portOf?: PortOf): LeaseAnswer {

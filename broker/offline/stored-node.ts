@@ -5,15 +5,18 @@ import type { HistoryQuery } from "#api/history.ts";
 import type { ReservationAnswer } from "#api/reservations.ts";
 import type { Ip } from "#core/address/address.ts";
 import { leaseAddress } from "#core/address/twin.ts";
+import { poolFrom } from "#core/holdings/holdings.ts";
+import { verdictOn } from "#core/holdings/verdict.ts";
 import { Ledger } from "#core/ledger/ledger.ts";
 import { withSettings } from "#config/in-force.ts";
 import type { Config } from "#config/load.ts";
+import { holdingsOf } from "#state/pool-holdings.ts";
 import { twinsOf } from "#state/pool-ipv6.ts";
 import { holderView } from "#broker/api/reservation-handlers.ts";
 import { type PortOf, addressView, leaseViews, withTwin } from "#broker/api/views.ts";
 import { holdingOf, presentHoldings } from "#broker/history/holdings.ts";
 import { readHistory } from "#broker/history/read-history.ts";
-import { poolOf, readServedPool } from "#broker/setup/node-pool.ts";
+import { readServedPool } from "#broker/setup/node-pool.ts";
 import { readServedLedger } from "#broker/stores/ledger-reading.ts";
 
 export interface NodeReader extends Pick<ApiClient, "leases" | "history"> {
@@ -30,9 +33,11 @@ export async function readStoredNode(
   if (condition === "missing") return undefined;
   if (condition === "damaged") warn(`the ledger is damaged, so leases may be missing: ${detail}`);
   const file = await readServedPool(config.poolFile);
-  const [pool, twins] = [poolOf(file), twinsOf(withSettings(file, config))];
-  const ledger = new Ledger();
+  const [holdings, twins] = [holdingsOf(file), twinsOf(withSettings(file, config))];
+  const ledger = new Ledger((ip) => verdictOn({}, { ip, holdings }));
   ledger.fill(records);
+  const leased = [...ledger.leases()].filter(({ state }) => state === "leased").map(({ ip }) => ip);
+  const pool = poolFrom(holdings, leased);
   return {
     leases: async () => Array.from(leaseViews(ledger, pool, 0), (one) => withTwin(twins, one)),
     async address(asked) {

@@ -105,7 +105,6 @@ function handlersOf(host: Host, node: ReadyNode): Parameters<typeof startApiServ
         (text) => findVm(leasing.ledger, text).name,
       ),
       fsck: node.repair.fsck,
-      holdings: () => host.addresses.holdings,
       twins: () => twinsOf(host.served.recorded),
       portOf: guards.portOf,
       stateOf: (lease) => bridge.stateOf(lease),

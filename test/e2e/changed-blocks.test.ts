@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import { client } from "#test/kit/client-packet.ts";
 import { openVms } from "#test/kit/guest-wire.ts";
 import { localCluster } from "#test/kit/local-cluster.ts";
+import { startNode, waitForState } from "#test/kit/serving-node.ts";
 
 const BLOCK = "10.94.207.0/24";
 /** Well below the minute after which an idle node looks by itself. */
@@ -33,9 +34,29 @@ test("why names a draining block, and keeping the block asks for no new route", 
   await node.cocoonNet("pool", "remove", BLOCK);
 
   const why = async (ip: string) => (await node.tryCocoonNet("why", ip)).stdout;
-  expect.soft(await why("10.94.207.20")).toContain(`its block ${BLOCK} is being removed`);
+  expect.soft(await why("10.94.207.20")).toContain("its block is being removed");
   expect.soft(await why("10.94.207.1")).toContain("not allocated here: gateway");
   expect.soft(await node.cocoonNet("pool", "add", BLOCK)).not.toContain("route");
+});
+
+test("why says the same of a draining block while the broker is stopped", async () => {
+  await using node = await startNode();
+  const [used, declined, unused] = ["10.94.207.9", "10.94.207.10", "10.94.207.20"];
+  await node.cocoonNet("pool", "add", BLOCK);
+  for (const [index, ip] of [used, declined].entries()) {
+    await node.cocoonNet("reserve", ip, "--mac", client(index + 1));
+    await node.vms.boot(client(index + 1));
+    await node.cocoonNet("reserve", "--remove", ip);
+  }
+  const serverId = "10.94.207.1";
+  await node.vms.send({ type: "decline", mac: client(2), requested: declined, serverId });
+  await waitForState(node, declined, "quarantined");
+  await node.cocoonNet("pool", "remove", BLOCK);
+
+  await node.broker.stop();
+  const why = async (ip: string) => (await node.tryCocoonNet("why", ip)).stdout;
+  expect.soft(await why(unused)).toContain("its block is being removed");
+  expect.soft(await why(declined)).toContain("quarantined");
 });
 
 test("a dry run of pool add claims nothing, and refuses what the real run refuses", async () => {
