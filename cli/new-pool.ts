@@ -12,7 +12,7 @@ import { holdingsOf } from "#state/pool-holdings.ts";
 import type { Context } from "./context.ts";
 import { makeStateFolder } from "./state-folder.ts";
 
-/** Without `dryRun` the subnet is the node's from now on. `nic`: the primary NIC of a node without a cloud. */
+/** Without `dryRun` the subnet is the node's from now on. `nic`: the primary NIC of a node without a cloud; empty if unknown. */
 export async function planInCluster<Plan>(
   context: Context,
   config: Config,

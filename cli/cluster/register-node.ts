@@ -56,7 +56,7 @@ async function takePool(context: Context, config: Config): Promise<void> {
   const facts = { ...readLocalFacts(), existing: undefined };
   const { pool, ...plan } = await planInCluster(context, config, {
     dryRun: false,
-    nic: config.primaryNic ?? facts.defaultNic,
+    nic: config.primaryNic ?? facts.defaultNic ?? "",
     plan: (subnet, ipv6Prefix) =>
       planAdoption(
         { ...config, platform, makeDefault, subnet, ipv6Prefix },

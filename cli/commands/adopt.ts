@@ -72,7 +72,7 @@ export function adoptCommand(context: Context): Command {
       );
     // A node that has its pool asks for nothing: its broker tells the cluster what it serves.
     const asksCluster = config.store !== undefined && existing === undefined;
-    const nic = isCloud(platform) ? undefined : (config.primaryNic ?? facts.defaultNic);
+    const nic = isCloud(platform) ? undefined : (config.primaryNic ?? facts.defaultNic ?? "");
     const plan = asksCluster
       ? await planInCluster(context, config, { dryRun, nic, plan: planWith })
       : planWith(config.subnet);

@@ -82,3 +82,14 @@ test("pool add does not take such a block, unless the operator names it", async 
   expect(await add()).toContain(`other machines serve ${lost}`);
   expect(JSON.parse(await add(lost)).subnet).toBe(lost);
 });
+
+test("adopt warns if it knows no link on which to ask", async () => {
+  await using cluster = await restoredCluster("etcd");
+  const { third, lost } = cluster;
+  await third.namespace.exec(["ip", "route", "del", "default"]);
+  const { stderr } = await third.tryCocoonNet(...ADOPT, "--dry-run");
+  expect(stderr).toContain(`whether another machine serves ${lost}: the primary NIC is unknown`);
+  await expect(third.cocoonNet(...ADOPT, "--primary-nic", "eth0")).rejects.toThrow(
+    `other machines serve ${lost}`,
+  );
+});

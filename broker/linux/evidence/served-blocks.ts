@@ -18,9 +18,10 @@ export function servedOnLink(
     const name = formatPrefix(block);
     const link = linkWitness(netlink, { nic, unused: prefixAddress(block), patience: 100, warn });
     const gateway = ipFromNumber(4, block.base + 1n);
-    const mac = await link.holderOf([gateway]).catch((thrown: unknown) => {
-      warn(`cannot ask by ARP whether another machine serves ${name}: ${inWords(thrown)}`);
-    });
+    const unasked = (why: string): void =>
+      warn(`cannot ask by ARP whether another machine serves ${name}: ${why}`);
+    if (nic === "") unasked("the primary NIC is unknown; name it with adopt --primary-nic");
+    const mac = await link.holderOf([gateway]).catch((thrown) => unasked(inWords(thrown)));
     if (mac === undefined) return false;
     warn(`skipped ${name}: the store lists it as free, but the machine ${mac} has ${gateway}`);
     return true;
