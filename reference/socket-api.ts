@@ -9,7 +9,8 @@ const MEANINGS: Readonly<Record<RouteName, string>> = {
   cniConfirm: "The plugin confirms that the runtime has received an ADD's result. Answers 204.",
   status: "The broker, its pool and its problems, as in `status -o json`.",
   settings: "`{settings}`: the `key`, `value` and `source` of each setting in force.",
-  leases: "`{leases}`: every address that is not free, as in `leases -o json`.",
+  leases:
+    "`{leases}`: every address that is not free, as in `leases -o json`. It can show a change that is not on disk yet.",
   address:
     "One address: its lease, route and recent events. With `look=1`, `usage` says whether it is in use.",
   forgetLease:
