@@ -52,6 +52,8 @@ export class LeaseMirror {
   #mirrored: Map<Ip, Mirrored> | undefined;
   /** What it had when we last knew: an address that is missing now was lost there. */
   #lastKnown: ReadonlyMap<Ip, Mirrored> = new Map();
+  /** False until the store was first read. An earlier broker may have ended before it wrote its last changes. */
+  #isCompared = false;
   readonly #changed = new Set<Ip>();
   /** Taken out of {@link #changed} for a write that is under way. */
   #writing: readonly Ip[] = [];
@@ -64,9 +66,12 @@ export class LeaseMirror {
     this.#options = options;
   }
 
-  /** Addresses of which the store does not know the newest yet. */
+  /** Addresses of which the store may not know the newest yet. */
   get unsynced(): number {
-    return this.#changed.size + this.#writing.filter((ip) => !this.#changed.has(ip)).length;
+    const unconfirmed = this.#isCompared
+      ? this.#writing
+      : Array.from(this.#options.ledger.leases(), ({ ip }) => ip).filter((ip) => this.expects(ip));
+    return this.#changed.size + unconfirmed.filter((ip) => !this.#changed.has(ip)).length;
   }
 
   /** For how long the store has not had everything. */
@@ -222,6 +227,7 @@ export class LeaseMirror {
       this.#changed.add(ip);
     }
     this.#lastKnown = new Map();
+    this.#isCompared = true;
     return mirrored;
   }
 

@@ -216,7 +216,7 @@ function registerGauges(registry: Registry, observe: () => Observed): void {
     );
     plain(
       "cocoon_net_cluster_unsynced",
-      "Addresses whose latest change is not in the central store yet.",
+      "Addresses whose latest change is not in the central store yet. After a start, every lease counts until the broker has read the store.",
       ({ cluster }) => cluster?.unsynced ?? 0,
     );
     plain(

@@ -46,6 +46,7 @@ async function follow(cluster: TestCluster, ips?: readonly string[]) {
   };
   return {
     member,
+    ledger,
     mirror,
     differences,
     there,
@@ -73,6 +74,18 @@ test("what the ledger has is there, what it lost is gone, and other members' add
   await node.flush();
   expect([...(await node.there()).keys()]).toEqual(["10.1.7.6", "10.1.70.1"]);
   expect([node.mirror.unsynced, node.mirror.lag]).toEqual([0, 0]);
+});
+
+test("the leases of an earlier run count as unsynced until the store has them", async () => {
+  await using cluster = await testCluster();
+  const node = await follow(cluster);
+  node.ledger.apply([container("10.1.7.5"), container("10.1.7.6"), container("10.99.0.1")]);
+  expect(node.mirror.unsynced).toBe(2);
+  node.commit(container("10.1.7.6"), container("10.1.7.7"));
+  expect(node.mirror.unsynced).toBe(3);
+  await node.flush();
+  node.mirror.restart();
+  expect([(await node.there()).size, node.mirror.unsynced]).toEqual([3, 0]);
 });
 
 test("a static host outside the pool is there while it has its lease", async () => {
