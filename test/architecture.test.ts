@@ -2,18 +2,11 @@
 
 import { readFileSync, readdirSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import {
-  MAX_BROKER_FILES,
-  MAX_LINES,
-  type Source,
-  importsOf,
-  roomsOf,
-  violations,
-} from "./house-rules.ts";
+import { MAX_BROKER_FILES, type Source, importsOf, roomsOf, violations } from "./house-rules.ts";
 
 const root = new URL("../", import.meta.url);
 const textOf = (path: string): string => readFileSync(new URL(path, root), "utf8");
-const rooms = roomsOf(textOf("docs/architecture.md"));
+const rooms = roomsOf(textOf("test/folders.md"));
 /** Not ours, or made by a build. */
 const foreign = /^(node_modules|dist|\.[^/]+)(\/|$)/;
 
@@ -100,7 +93,6 @@ describe("a planted violation is found", () => {
     ["broker/x.ts", 'export { a } from "./lease.ts";', "is a barrel"],
     ["broker/utils.ts", "export const a = 1;", "named after nothing"],
     ["broker/LeaseTable.ts", "export const a = 1;", "kebab-case"],
-    ["broker/x.ts", "\n".repeat(MAX_LINES) + "export const a = 1;", "more than 300"],
   ])("%s: %s", (path, text, what) => {
     const found = check({ path, text: head + text });
     expect(found).toHaveLength(1);

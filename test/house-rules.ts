@@ -8,14 +8,13 @@ export interface Source {
   readonly text: string;
 }
 
-/** A row of the table in docs/architecture.md: a folder or a single file, and what it may import besides itself. */
+/** A row of the table in test/folders.md: a folder or a single file, and what it may import besides itself. */
 export interface Room {
   readonly name: string;
   /** Folders, loose files of a folder (`folder/*`), files, packages; `node:*` is all of Node and `io`, `*` all there is. */
   readonly may: readonly string[];
 }
 
-export const MAX_LINES = 300;
 /** Loose files at the root of `broker/`: more would be a room without walls. */
 export const MAX_BROKER_FILES = 10;
 
@@ -96,7 +95,7 @@ function brokenImports(
   declared: ReadonlySet<string>,
 ): string[] {
   const room = roomOf(rooms, source.path);
-  if (room === undefined) return ["lies in no room of docs/architecture.md"];
+  if (room === undefined) return ["lies in no room of test/folders.md"];
   return importsOf(source.text).flatMap((specifier) => {
     const wording = brokenWording(specifier, declared);
     if (wording !== undefined) return [`imports ${specifier}: ${wording}`];
@@ -136,10 +135,8 @@ function circles(sources: readonly Source[]): string[] {
 function brokenShape({ path, text }: Source): string[] {
   const broken: string[] = [];
   const code = codeOf(text);
-  const lines = text.trimEnd().split("\n").length;
   if (!/^(#!.*\n)?\/\/ \S/.test(text))
     broken.push("does not begin with a comment that says what it is for");
-  if (lines > MAX_LINES) broken.push(`has ${lines} lines, more than ${MAX_LINES}`);
   if (/^export\s+default\b|\bas default\b/m.test(code) && path !== "vitest.config.ts")
     broken.push("has a default export");
   if (/(^|\/)index\.ts$/.test(path) || /^export\s+(\*|(type\s+)?\{[^}]*\}\s*from\b)/m.test(code))

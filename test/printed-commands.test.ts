@@ -121,7 +121,13 @@ test("each example of the help parses", () => {
 test("each command in a message or in the manual exists, with its flags", () => {
   const program = parser();
   const paths = globSync(
-    [`${PRODUCT}/**/*.{ts,tsx}`, "README.md", "docs/*.md", "packaging/*.yaml"],
+    [
+      `${PRODUCT}/**/*.{ts,tsx}`,
+      "README.md",
+      "docs/*.md",
+      "docs/reference/*.md",
+      "packaging/*.yaml",
+    ],
     { cwd: ROOT },
   );
   const faults = paths.flatMap((path) =>
