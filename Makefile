@@ -1,7 +1,7 @@
 # Every job of the project by its name; the work itself is in scripts, so that this page stays a list.
 SHELL := /bin/sh
 .DEFAULT_GOAL := help
-.PHONY: help setup build test test-kubernetes test-systemd test-platforms test-full fresh-machine torture torture-containerd torture-cluster torture-long torture-long-node torture-long-cluster torture-long-planted torture-long-moves demo demo-gke demo-volcengine demo-cluster demo-reclaim demo-pools lint fmt check bench bench-compare fuzz package push load clean
+.PHONY: help setup build test test-kubernetes test-systemd test-platforms test-full fresh-machine torture torture-containerd torture-cluster torture-long torture-long-node torture-long-cluster torture-long-planted torture-long-moves demo demo-gke demo-volcengine demo-cluster demo-reclaim demo-pools lint fmt check bench bench-compare cost cost-check cost-record fuzz package push load clean
 export PATH := $(CURDIR)/node_modules/.bin:$(PATH):/usr/local/sbin:/usr/sbin:/sbin
 
 help: ## Show this list
@@ -108,6 +108,17 @@ bench: setup build ## Measure speed and memory beside Kea, dnsmasq and host-loca
 
 bench-compare: setup ## Build another revision too and print ratios: make bench-compare BASE=<revision>
 	@node bench/compare.ts "$(BASE)"
+
+COST = test/setup/lane.sh test/setup/own-network.sh node bench/cost/run.ts
+
+cost: setup build ## Count the broker's calls, system calls and bytes written: make cost [BASE=<revision>] [ARGS=<phase>] (as root)
+	@$(COST) --base "$(BASE)" $(ARGS)
+
+cost-check: setup build ## Fail if a stable count exceeds bench/cost/recorded.json by 3 % (as root)
+	@$(COST) --check
+
+cost-record: setup build ## Write today's counts to bench/cost/recorded.json (as root)
+	@$(COST) --record
 
 fuzz: setup build ## Fuzz packets, requests and calls at length (as root)
 	@node test/fuzz/long.ts

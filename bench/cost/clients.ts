@@ -1,0 +1,120 @@
+// The VMs and pods whose cost is counted. The broker is blocked while they send, so it reads the same batches in every run.
+
+import { close } from "node:fs";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { messageTypes } from "#broker/dhcp/message.ts";
+import { options, readOption } from "#broker/dhcp/options.ts";
+import { type Packet, decodePacket } from "#broker/dhcp/packet.ts";
+import { type Mac, ipv4FromUint, macFromBytes } from "#core/address/address.ts";
+import { askSocket } from "#test/kit/broker-process.ts";
+import { type ClientPacket, clientPacket } from "#test/kit/client-packet.ts";
+import { replyIn, requestFrame } from "#test/kit/dhcp-wire.ts";
+import type { Node } from "#test/kit/node.ts";
+import { run } from "#test/kit/process.ts";
+import { type Tap, openTap } from "#test/kit/tap.ts";
+import type { DrivenBroker } from "./driven-broker.ts";
+
+/** Subnet mask, router, DNS servers and lease time. */
+const PARAMETERS = [1, 3, 6, 51];
+/** A reply may wait for a timer of the broker, for so many steps of the virtual clock. */
+const REPLY_STEPS = 100;
+const STEP_MS = 10;
+
+export interface Vm {
+  readonly mac: Mac;
+  readonly tap: Tap;
+}
+
+export class Clients implements AsyncDisposable {
+  readonly #node: Node;
+  readonly #vms: Vm[] = [];
+  #pods = 0;
+
+  constructor(node: Node) {
+    this.#node = node;
+  }
+
+  /** Creates taps on the bridge. */
+  async plug(count: number): Promise<Vm[]> {
+    const vms = Array.from({ length: count }, () => {
+      const number = this.#vms.length;
+      const mac = macFromBytes(Uint8Array.of(0x52, 0x54, 0, 0, number >> 8, number & 0xff));
+      const vm = { mac, tap: openTap(this.#node) };
+      this.#vms.push(vm);
+      return vm;
+    });
+    // The kernel reports a new carrier up to a second late, unless the link is queried.
+    const input = vms.map(({ tap }) => `link show ${tap.name}\n`).join("");
+    await this.#node.namespace.exec(["ip", "-batch", "-"], { input });
+    return vms;
+  }
+
+  /** DISCOVER to ACK, for all of the VMs together. */
+  async lease(broker: DrivenBroker, vms: readonly Vm[]): Promise<void> {
+    const offers = await exchange(broker, vms, () => ({ type: "discover" }), messageTypes.offer);
+    const request = (vm: Vm): ClientPacket => {
+      const offer = offers.get(vm);
+      const serverId = offer && readOption(offer.options, options.serverIdentifier);
+      const requested = ipv4FromUint(offer?.yiaddr ?? 0);
+      return { type: "request", requested, serverId: serverId ?? "" };
+    };
+    await exchange(broker, vms, request, messageTypes.ack);
+  }
+
+  /** False if this revision has no `vm attach`. */
+  async attach(broker: DrivenBroker, { mac, tap }: Vm): Promise<boolean> {
+    const path = `/v1/vms/vm-${tap.name}/ports/${tap.name}`;
+    const { status, body } = await askSocket(this.#node.paths.socket, "PUT", path, { mac });
+    await broker.rest();
+    if (status >= 300 && status !== 404) throw broker.failure(`${path}: ${JSON.stringify(body)}`);
+    return status !== 404;
+  }
+
+  /** A CNI ADD by the real plugin. */
+  async addPod(broker: DrivenBroker, netns: string): Promise<void> {
+    const { socket, state, plugins } = this.#node.paths;
+    const ipam = { type: "cocoon-ipam", socket, spool: join(state, "spool") };
+    const input = JSON.stringify({ cniVersion: "1.0.0", name: "bench", type: "bridge", ipam });
+    const env = {
+      CNI_COMMAND: "ADD",
+      CNI_CONTAINERID: `pod-${this.#pods++}`,
+      CNI_NETNS: netns,
+      CNI_IFNAME: "eth0",
+      CNI_PATH: plugins,
+    };
+    await run([join(plugins, "cocoon-ipam")], { env, input });
+    await broker.rest();
+  }
+
+  /** The kernel takes tens of milliseconds to delete a tap, so several are closed at once. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.#vms.map(({ tap }) => promisify(close)(tap.fd)));
+  }
+}
+
+async function exchange(
+  broker: DrivenBroker,
+  vms: readonly Vm[],
+  messageOf: (vm: Vm) => ClientPacket,
+  expected: number,
+): Promise<Map<Vm, Packet>> {
+  await broker.whileBlocked(() => {
+    for (const vm of vms) {
+      const payload = clientPacket({ ...messageOf(vm), mac: vm.mac, parameters: PARAMETERS });
+      vm.tap.send(requestFrame(vm.mac, payload));
+    }
+  });
+  const replies = new Map<Vm, Packet>();
+  for (let step = 0; step < REPLY_STEPS; step++) {
+    for (const vm of vms)
+      for (let frame = vm.tap.receive(); frame !== undefined; frame = vm.tap.receive()) {
+        const packet = decodePacket(replyIn(frame) ?? Buffer.alloc(0));
+        if (typeof packet === "string" || macFromBytes(packet.chaddr) !== vm.mac) continue;
+        if (readOption(packet.options, options.messageType) === expected) replies.set(vm, packet);
+      }
+    if (replies.size === vms.length) return replies;
+    await broker.advance(STEP_MS);
+  }
+  throw broker.failure(`the broker sent ${replies.size} of ${vms.length} replies`);
+}
