@@ -16,6 +16,7 @@ const fields: Readonly<Record<string, Field>> = {
   "--sports": "sourcePort",
   "--dport": "destinationPort",
   "--dports": "destinationPort",
+  "--icmpv6-type": "destinationPort",
   "--ctstate": "state",
   "--state": "state",
   "--ctstatus": "status",
@@ -94,6 +95,7 @@ function ruleOf(
 function valuesOf(field: Field, word: string): readonly string[] {
   const values = word.toLowerCase().split(",");
   if (field === "in" || field === "out") return [word.replace(/\+$/, "*")];
+  if (field === "source" || field === "destination") return values;
   if (field === "mark") return values.map((value) => String(Number(value.split("/")[0])));
   return values.map((value) => value.replace(":", "-"));
 }

@@ -1,5 +1,6 @@
 // What `nft -j list ruleset` shows, as chains that a packet can be walked through (libnftables-json(5)).
 
+import type { Family } from "#core/address/address.ts";
 import type { Chain, FilterTable, Rule, Verdict } from "./find-drop.ts";
 import type { Condition, Field } from "./packet.ts";
 
@@ -23,15 +24,32 @@ const fields: Readonly<Record<string, Field>> = {
   "meta pkttype": "cast",
   "ct state": "state",
   "ct status": "status",
-  "ip protocol": "protocol",
-  "ip saddr": "source",
-  "ip daddr": "destination",
 };
+/** Of the headers `ip` and `ip6`. */
+const headerFields: Readonly<Record<string, Field>> = {
+  protocol: "protocol",
+  nexthdr: "protocol",
+  saddr: "source",
+  daddr: "destination",
+};
+/** nft has several words for some values. A packet has those on the right. */
+const synonyms = new Map([
+  ["ipv4", "ip"],
+  ["ipv6", "ip6"],
+  ["icmpv6", "ipv6-icmp"],
+  ["nd-neighbor-solicit", "135"],
+  ["nd-neighbor-advert", "136"],
+]);
 /** Statements that let the packet go on, whatever they do beside that. */
 const neutral = ["counter", "log", "mangle", "flow", "set", "map"];
 
-/** Tables that IPv4 packets pass, less those that iptables shows better (`skipped`, of family ip). */
-export function nftRules(listing: string, skipped: readonly string[]): readonly FilterTable[] {
+/** Tables that packets of one family pass, less those that iptables shows better (`skipped`, of family ip or ip6). */
+export function nftRules(
+  listing: string,
+  skipped: readonly string[],
+  version: Family = 4,
+): readonly FilterTable[] {
+  const own = version === 4 ? "ip" : "ip6";
   const objects = listOf((JSON.parse(listing) as Json)["nftables"]).filter(isObject);
   const sets = new Map<string, readonly unknown[]>();
   const tables = new Map<string, Map<string, Chain & { readonly rules: Rule[] }>>();
@@ -41,9 +59,9 @@ export function nftRules(listing: string, skipped: readonly string[]): readonly 
       sets.set(`${String(family)} ${String(table)} @${String(name)}`, listOf(elem));
     }
     const { family, table, name, hook, prio, policy, type } = objectAt(object, "chain");
-    if (typeof name !== "string" || (family !== "ip" && family !== "inet")) continue;
-    if (family === "ip" && skipped.includes(String(table))) continue;
-    const key = `${family} ${String(table)}`;
+    if (typeof name !== "string" || (family !== own && family !== "inet")) continue;
+    if (family === own && skipped.includes(String(table))) continue;
+    const key = `${String(family)} ${String(table)}`;
     const chains = tables.get(key) ?? new Map<string, Chain & { readonly rules: Rule[] }>();
     const base = {
       hook: String(hook),
@@ -123,11 +141,18 @@ function conditionsOf(
     const condition: Condition = { field: port[part], values, negated };
     return protocol === "th" ? [condition] : [only("protocol", protocol), condition];
   }
-  if (protocol === "ip6") return [only("family", protocol)];
-  if (protocol === "icmp" || protocol === "icmpv6") return [only("protocol", protocol)];
+  if (protocol === "ip" || protocol === "ip6") {
+    const field = headerFields[String(part)];
+    return [only("family", protocol), field && { field, values, negated }];
+  }
+  if (protocol === "icmp") return [only("protocol", protocol)];
+  if (protocol === "icmpv6") {
+    const type: Condition = { field: "destinationPort", values, negated };
+    return [only("protocol", "ipv6-icmp"), part === "type" ? type : undefined];
+  }
   const meta = `meta ${String(objectAt(left, "meta")["key"])}`;
   const ct = `ct ${String(objectAt(left, "ct")["key"])}`;
-  const field = fields[meta] ?? fields[ct] ?? fields[`${String(protocol)} ${String(part)}`];
+  const field = fields[meta] ?? fields[ct];
   return [field === undefined ? undefined : { field, values, negated }];
 }
 
@@ -141,7 +166,7 @@ const only = (field: Field, value: unknown): Condition => ({
 /** Undefined where a value is more than a word, a number, a prefix or a range. */
 function valuesOf(right: unknown, named: Named): readonly string[] | undefined {
   if (typeof right === "number") return [String(right)];
-  if (typeof right === "string" && !right.startsWith("@")) return [right.replace(/^ipv4$/, "ip")];
+  if (typeof right === "string" && !right.startsWith("@")) return [synonyms.get(right) ?? right];
   const elements = elementsOf(right, named);
   if (elements !== undefined) {
     const values = elements.map((element) => valuesOf(element, named));

@@ -1,7 +1,7 @@
 // A packet that is to pass, and whether the conditions of a rule hold for it.
 
 import { ipToNumber, parseIp } from "#core/address/address.ts";
-import { containsIp, parsePrefix } from "#core/address/prefix.ts";
+import { type Prefix, containsIp, parsePrefix } from "#core/address/prefix.ts";
 
 export type Field =
   | "in"
@@ -11,6 +11,7 @@ export type Field =
   | "source"
   | "destination"
   | "sourcePort"
+  /** In ICMPv6, the number of the type. */
   | "destinationPort"
   /** What connection tracking says: `new`, since no answer must pass before the question. */
   | "state"
@@ -18,7 +19,7 @@ export type Field =
   | "mark"
   | "cast";
 
-/** The first packet of its connection; IPv4. */
+/** The first packet of its connection. `family` is `ip` or `ip6`. */
 export type Packet = Readonly<Record<Field, string>>;
 
 /** `undefined`: a condition that we do not know. */
@@ -62,9 +63,13 @@ function fits(field: Field, value: string, actual: string): boolean {
   }
 }
 
+/** An address, with or without a length. */
+export const rangeOf = (value: string): Prefix | undefined =>
+  parsePrefix(value.includes("/") ? value : `${value}/${value.includes(":") ? 128 : 32}`);
+
 function isWithin(range: string, address: string): boolean {
   const ip = parseIp(address);
-  const prefix = parsePrefix(range.includes("/") ? range : `${range}/32`);
+  const prefix = rangeOf(range);
   if (ip === undefined) return false;
   if (prefix !== undefined) return containsIp(prefix, ip);
   const [first, last] = range.split("-").map((end) => parseIp(end));

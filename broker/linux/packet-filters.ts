@@ -1,5 +1,6 @@
 // The rules of every firewall on this host, and which of them keeps a packet from passing. Nothing is changed.
 
+import type { Family } from "#core/address/address.ts";
 import {
   type Drop,
   type FilterTable,
@@ -52,21 +53,22 @@ async function blockedIn(
   return blocked;
 }
 
-async function readTables(): Promise<readonly FilterTable[]> {
-  const byNft = iptablesRules((await unlessNoNftables(savedRules("nft"))) ?? "", "iptables-nft");
+export async function readTables(family: Family = 4): Promise<readonly FilterTable[]> {
+  const saved = (await unlessNoNftables(savedRules("nft", family))) ?? "";
+  const byNft = iptablesRules(saved, "iptables-nft");
   const listing =
     (await unlessNoNftables(unlessNotInstalled(runCommand("nft", ["-j", "list", "ruleset"])))) ??
     "";
   const skipped = byNft.map(({ name }) => name);
   return [
     ...byNft,
-    ...iptablesRules(await savedRules("legacy"), "iptables-legacy"),
-    ...(listing === "" ? [] : nftRules(listing, skipped)),
+    ...iptablesRules(await savedRules("legacy", family), "iptables-legacy"),
+    ...(listing === "" ? [] : nftRules(listing, skipped, family)),
   ];
 }
 
 /** nft's JSON names a rule by its handle; people read the line that has it. */
-async function worded(drop: Drop): Promise<Drop> {
+export async function worded(drop: Drop): Promise<Drop> {
   const { table, chain, rule } = drop;
   if (table.program !== "nft" || !rule.startsWith("#")) return drop;
   const listed = await runCommand("nft", ["-a", "list", "chain", ...table.name.split(" "), chain]);

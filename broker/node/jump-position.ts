@@ -22,9 +22,9 @@ export interface JumpPosition {
 }
 
 /** ufw fills this chain when its default for routed packets is `reject`. */
-const UFW_REJECT = "-j ufw-reject-forward";
+const UFW_REJECT = /^-j ufw6?-reject-forward$/;
 /** These apply ufw's default. The first logs every packet that reaches it as blocked. */
-const UFW_DEFAULT = ["-j ufw-after-logging-forward", UFW_REJECT, "-j ufw-track-forward"];
+const UFW_DEFAULT = /^-j ufw6?-(after-logging|reject|track)-forward$/;
 /** Docker reserves this chain for the operator, so no rule in it is a default. */
 const DOCKER_USER = "DOCKER-USER";
 
@@ -33,12 +33,12 @@ export function jumpPosition(chain: HostChain): JumpPosition {
   const rules = chain.rules.map(withoutComment);
   const catchAll = rules.findIndex((rule) => isCatchAll(rule, rulesOf));
   const isInserted = catchAll >= 0 && jumpAt !== undefined && catchAll < jumpAt;
-  if (isInserted && rules[catchAll] !== UFW_REJECT)
+  if (isInserted && !UFW_REJECT.test(rules[catchAll] ?? ""))
     return { index: jumpAt, blockedBy: chain.rules[catchAll] ?? "" };
   const end = catchAll < 0 ? rules.length : catchAll;
   const logsRefusals = catchAll >= 0 || chain.dropPolicy;
   const isDefault = (rule: string): boolean =>
-    UFW_DEFAULT.includes(rule) || (logsRefusals && logsEverything(rule));
+    UFW_DEFAULT.test(rule) || (logsRefusals && logsEverything(rule));
   const last = rules.slice(0, end).findLastIndex((rule) => !isDefault(rule)) + 1;
   // Calico keeps an ACCEPT rule last. The order of two ACCEPT rules changes nothing, so the jump stays.
   const stays =
