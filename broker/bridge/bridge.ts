@@ -22,6 +22,7 @@ import type { CocoonList } from "#broker/cocoon/list.ts";
 import type { PortLinks } from "#broker/node/port-kernel.ts";
 import { AdditionalMacs, type MacFile } from "./additional-macs.ts";
 import { type ClaimOptions, claimPort } from "./claims.ts";
+import { CniPorts } from "./cni-ports.ts";
 import { BridgeLinks, type PortPeer } from "./links.ts";
 import { type Namespaces, Veths } from "./veths.ts";
 
@@ -45,6 +46,7 @@ export class Bridge {
   readonly table = new PortTable();
   readonly leases = new CommittedLeases();
   readonly groups = new VmGroups();
+  readonly cniPorts = new CniPorts(this.table.changed.ports);
   readonly links: BridgeLinks;
   readonly charges: PortCharges;
   readonly veths: Veths;
@@ -64,6 +66,14 @@ export class Bridge {
   setLease(ip: Ip, lease: Lease | undefined): void {
     this.leases.set(ip, lease, this.table.changed.macs);
     this.veths.set(ip, lease);
+    this.cniPorts.setLease(ip, lease);
+  }
+
+  /** Whether the port's VM or container holds an address. */
+  hasAddress(port: number): boolean {
+    if ((this.cniPorts.get(port)?.leases.length ?? 0) > 0) return true;
+    const macs = this.table.isOccupied(port) ? [...this.table.macsOn(port)] : [];
+    return macs.some((mac) => this.leases.of(mac).length > 0);
   }
 
   isPresent(mac: Mac): boolean {

@@ -20,6 +20,8 @@ export class Veths {
   readonly #unresolved = new Map<Ip, ContainerLease>();
   readonly #idOf = new Map<Ip, number>();
   readonly #byId = new Map<number, Map<Ip, ContainerLease>>();
+  /** Namespaces that got a lease since the last call of {@link withNewLeases}. */
+  readonly #withNew = new Set<number>();
   /** The paths of Cocoon's namespaces, by number. */
   readonly #vmPaths = new Map<number, string>();
   readonly #vms = new WeakMap<PortPeer, VmInterface | undefined>();
@@ -37,6 +39,10 @@ export class Veths {
   /** Takes the address's new record. */
   set(ip: Ip, lease: Lease | undefined): void {
     const id = this.#idOf.get(ip);
+    const held = id === undefined ? undefined : this.#byId.get(id);
+    // A confirmation or a name changes nothing about the namespace.
+    if (lease?.attachment !== undefined && held?.get(ip)?.attachment === lease.attachment)
+      return void held.set(ip, lease);
     if (id !== undefined) {
       this.#idOf.delete(ip);
       this.#byId.get(id)?.delete(ip);
@@ -57,7 +63,18 @@ export class Veths {
     const found: ContainerLease[] = [];
     for (const lease of this.#byId.get(id)?.values() ?? [])
       if ((await this.#idAt(lease.attachment.netns)) === id) found.push(lease);
-    return found;
+    // A lease may have ended meanwhile.
+    const current = (lease: ContainerLease): ContainerLease | undefined =>
+      this.#byId.get(id)?.get(lease.ip) ?? this.#unresolved.get(lease.ip);
+    return found.filter((lease) => current(lease)?.sequence === lease.sequence);
+  }
+
+  /** The namespaces that got a lease since the last call. */
+  async withNewLeases(): Promise<ReadonlySet<number>> {
+    await this.#resolve();
+    const ids = new Set(this.#withNew);
+    this.#withNew.clear();
+    return ids;
   }
 
   /** The VM in whose namespace the peer is. */
@@ -97,6 +114,7 @@ export class Veths {
       this.#unresolved.delete(ip);
       if (id === undefined || id < 0) continue;
       this.#idOf.set(ip, id);
+      this.#withNew.add(id);
       this.#byId.set(id, (this.#byId.get(id) ?? new Map<Ip, ContainerLease>()).set(ip, current));
     }
   });

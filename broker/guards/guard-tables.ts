@@ -123,6 +123,10 @@ export class GuardTables {
       if (prefix !== undefined)
         for (const key of this.#sets.get(set)?.wanted.keys() ?? []) this.#countTwin(set, key, 1);
     }
+    // A CNI lease of an IPv6 range is in these sets by itself.
+    const cleared = new Set(twinSets.values());
+    for (const elements of this.#owned.values())
+      for (const element of elements) if (cleared.has(element.set)) this.#count(element, 1);
   }
 
   #countTwin(set: SetName, key: string, step: 1 | -1): void {

@@ -158,7 +158,7 @@ export function createGuards(options: GuardsOptions): Guards {
   const watch = createPortWatch({
     kernel,
     ports,
-    findsContainers: exemptsPods,
+    findsContainers: macCheck || exemptsPods,
     repair: () => repair(false),
     trouble,
     logged: (frame) =>
@@ -227,6 +227,7 @@ export function createGuards(options: GuardsOptions): Guards {
         const lease =
           change.op === "put" && change.record.kind === "lease" ? change.record.lease : undefined;
         const ip = change.op === "delete" ? ipOfKey(change.key) : lease?.ip;
+        if (lease?.attachment !== undefined) watch.findContainers();
         if (ip !== undefined) ports.setLease(ip, lease);
         else if (change.op === "put" && change.record.kind === "vm")
           for (const mac of change.record.vm.macs) table.changed.macs.add(mac);
@@ -237,7 +238,6 @@ export function createGuards(options: GuardsOptions): Guards {
         if (grants.reload(rules)) upkeep.touch();
       }
       ports.sync();
-      if (exemptsPods) watch.findContainers();
     },
     findPort(datagram, { mac, relay }) {
       const logged = recovered.get(datagram) ?? requests.take(datagram);

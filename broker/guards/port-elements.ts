@@ -5,7 +5,9 @@ import type { Occupant, Placement, PortTable } from "#core/bridge/port-table.ts"
 import { type Lease, isOfGuest } from "#core/ledger/lease.ts";
 import { isCocoonVm, isFoundInNamespace } from "#core/ledger/vm.ts";
 import { SECOND } from "#core/time.ts";
-import { guardSets as sets } from "#broker/node/guard-sets.ts";
+import type { CniPort } from "#broker/bridge/cni-ports.ts";
+import type { BridgePort } from "#broker/bridge/links.ts";
+import { guardSets as sets, twinSets } from "#broker/node/guard-sets.ts";
 import type { SetName } from "#broker/node/port-kernel.ts";
 import type { SetElement } from "./guard-tables.ts";
 
@@ -54,6 +56,26 @@ export function portElements(table: PortTable, port: number, role: PortRole): Se
   if (role === "vm") elements.push(element(sets.guarded, name));
   if (role === "vm" && table.isOccupied(port)) elements.push(element(sets.occupied, name));
   return elements;
+}
+
+/**
+ * Ties the addresses that CNI gave to a veth's namespace to that port. A VM may send from no others, unless another allocator
+ * serves this interface. No element names a MAC, because Cocoon changes the peer's after the ADD.
+ */
+export function cniElements(
+  { name, peer }: BridgePort,
+  { leases, isVm }: CniPort,
+  usesDhcp: boolean,
+): SetElement[] {
+  const own = leases.filter(({ owner }) => owner.ifname === peer?.ifname);
+  const isConfined = isVm && (own.length > 0 || leases.length === 0 || usesDhcp);
+  const ofFamily = (set: SetName, { ip }: Lease): SetName =>
+    ipFamily(ip) === 4 ? set : (twinSets.get(set) ?? set);
+  return [
+    ...own.map((lease) => element(ofFamily(sets.leased, lease), lease.ip)),
+    ...leases.map((lease) => element(ofFamily(sets.podAddresses, lease), name, lease.ip)),
+    ...(isConfined ? [element(sets.confined, name)] : []),
+  ];
 }
 
 export function readOccupant(key: string): [number, Occupant] {

@@ -4,15 +4,14 @@
 import type { Ip, Mac } from "#core/address/address.ts";
 import { asError } from "#core/errors.ts";
 import type { PortVerdict } from "#core/bridge/port-table.ts";
-import type { ContainerLease, Lease } from "#core/ledger/lease.ts";
-import { isCocoonVm } from "#core/ledger/vm.ts";
+import type { Lease } from "#core/ledger/lease.ts";
 import { guardSets } from "#broker/node/guard-sets.ts";
 import type { PortFlags } from "#broker/node/port-kernel.ts";
 import type { Bridge } from "#broker/bridge/bridge.ts";
 import { type BridgePort, assignedMac } from "#broker/bridge/links.ts";
 import type { Grants } from "./grants.ts";
 import type { GuardTables } from "./guard-tables.ts";
-import { element, isPod, macElements, portElements } from "./port-elements.ts";
+import { cniElements, element, isPod, macElements, portElements } from "./port-elements.ts";
 import { PortIsolation } from "./port-isolation.ts";
 
 /** Former holders that stay blocked. The oldest gives way. */
@@ -42,7 +41,6 @@ export class PortGuards {
   /** Taps, and other ports that have had a DHCP lease and lead to no container. A port stays here until it is deleted. */
   readonly vmPorts = new Set<number>();
   readonly #options: PortGuardsOptions;
-  readonly #containerPorts = new Map<number, readonly ContainerLease[]>();
   readonly #classifying = new Map<number, Promise<void>>();
   /** Placed MACs without a lease. */
   readonly #unbound = new Set<Mac>();
@@ -64,9 +62,7 @@ export class PortGuards {
   setLease(ip: Ip, lease: Lease | undefined): void {
     const { tables, exemptsPods } = this.#options;
     this.bridge.setLease(ip, lease);
-    if (!exemptsPods) return;
-    tables.put(ip, isPod(lease) ? [element(guardSets.pods, ip)] : []);
-    if (!isPod(lease)) tables.put(`port of ${ip}`, []);
+    if (exemptsPods) tables.put(ip, isPod(lease) ? [element(guardSets.pods, ip)] : []);
   }
 
   /** Whether the MAC may use the port. The port that had the MAC may turn out to be gone. */
@@ -144,36 +140,19 @@ export class PortGuards {
   }
 
   /** Looks up the CNI leases behind a veth. Returns whether there are any. The caller syncs. */
-  async findContainers({ index, name, peerNamespace }: BridgePort): Promise<boolean> {
+  async findContainers({ index, peerNamespace }: BridgePort): Promise<boolean> {
     const found =
       peerNamespace === undefined ? [] : await this.bridge.veths.leasesIn(peerNamespace);
-    if (found.length === 0) return false;
-    const { tables, exemptsPods } = this.#options;
-    const { ledger } = this.bridge.options;
-    this.#containerPorts.set(index, found);
-    this.bridge.table.changed.ports.add(index);
-    const ifname = this.bridge.links.get(index)?.peer?.ifname;
-    for (const { ip, owner, sequence } of exemptsPods ? found : []) {
-      const lease = ledger.lease(ip);
-      if (owner.ifname !== ifname || lease?.sequence !== sequence || !isPod(lease)) continue;
-      // Rules exempt pods by address, so no other port may send from it.
-      tables.put(`port of ${ip}`, [
-        element(guardSets.leased, ip),
-        element(guardSets.podAddresses, name, ip),
-      ]);
-    }
-    return true;
-  }
-
-  hasContainers(port: number): boolean {
-    return this.#containerPorts.has(port);
+    if (found.length > 0) this.bridge.cniPorts.set(index, found);
+    return found.length > 0;
   }
 
   /** The only MAC that the port may use without a lease. This replaces the bridge plugin's `macspoofchk`. */
   pinnedMac(port: number): Mac | undefined {
     const link = this.bridge.links.get(port);
     const isHairpin = link?.hairpin === true && !this.isolation.ownsHairpin(port);
-    return isHairpin || this.#containerPorts.has(port) ? undefined : assignedMac(link);
+    const hasContainers = this.bridge.cniPorts.get(port) !== undefined;
+    return isHairpin || hasContainers ? undefined : assignedMac(link);
   }
 
   #syncMac(mac: Mac): void {
@@ -216,12 +195,15 @@ export class PortGuards {
     const isOurs = this.bridge.links.isOnBridge(link);
     if (link === undefined) {
       this.vmPorts.delete(port);
-      this.#containerPorts.delete(port);
+      this.bridge.cniPorts.delete(port);
       this.bridge.charges.reset(port);
     } else if (isOurs && link.kind === "tun") this.vmPorts.add(port);
     const isVm = this.vmPorts.has(port);
     const role = !isOurs && link?.bridge !== undefined ? "elsewhere" : isVm ? "vm" : "open";
     const elements = portElements(this.bridge.table, port, role);
+    const behind = this.bridge.cniPorts.get(port);
+    if (link !== undefined && isOurs && behind !== undefined)
+      elements.push(...cniElements(link, behind, this.bridge.table.macsOn(port).size > 0));
     const peer = this.pinnedMac(port);
     if (link !== undefined && peer !== undefined)
       elements.push(
@@ -231,8 +213,7 @@ export class PortGuards {
     this.#dueFlags.delete(port);
     if (link === undefined || !isOurs) this.isolation.forget(port);
     else {
-      const isCniVm = this.#containerPorts.get(port)?.some(isCocoonVm) === true;
-      const user = isVm ? "vm" : isCniVm ? "cni-vm" : "other";
+      const user = isVm ? "vm" : behind?.isVm === true ? "cni-vm" : "other";
       const plan = this.isolation.plan(link, user, this.#options.grants.roleOf(port));
       elements.push(...plan.elements);
       if (plan.flags !== undefined) this.#dueFlags.set(port, plan.flags);
@@ -252,7 +233,7 @@ export class PortGuards {
   /** A container that also asks by DHCP is neither checked nor isolated. */
   #classify(port: number): void {
     const link = this.bridge.links.get(port);
-    if (link === undefined || this.vmPorts.has(port) || this.#containerPorts.has(port)) return;
+    if (link === undefined || this.vmPorts.has(port) || this.bridge.cniPorts.get(port)) return;
     if (link.peerNamespace === undefined || !this.bridge.veths.mayHaveLeases(link.peerNamespace))
       this.vmPorts.add(port);
     else if (!this.#classifying.has(port)) {

@@ -39,7 +39,10 @@ export interface Drop {
 }
 
 export interface PortProblemsOptions {
-  readonly bridge: Pick<Bridge, "table" | "links" | "leases" | "options">;
+  readonly bridge: Pick<
+    Bridge,
+    "table" | "links" | "leases" | "options" | "cniPorts" | "hasAddress"
+  >;
   readonly now: () => Millis;
   readonly emit: (event: BusinessEvent) => void;
 }
@@ -169,20 +172,13 @@ export class PortProblems {
     }
     if (reason !== "address") return problemOf(`dropped frames/${reason}`, facts);
     if (ip === undefined) return problemOf("dropped frames/protocol", facts);
+    const isOfCni = bridge.cniPorts.get(drop.port) !== undefined;
     const site = this.#site ?? siteOfPool(bridge.options.pool);
-    return sourceProblem(bridge, site, { ...facts, ip, lessee, twin });
+    return sourceProblem(bridge, site, { ...facts, ip, lessee, twin, isOfCni });
   }
 
-  /** Whether a MAC on the port has an address. */
   #works(port: number): boolean {
-    const { table, leases } = this.#options.bridge;
-    return (
-      table.isOccupied(port) &&
-      table
-        .macsOn(port)
-        .values()
-        .some((mac) => leases.of(mac).length > 0)
-    );
+    return this.#options.bridge.hasAddress(port);
   }
 
   /** A drop ends with its VM, and with its cause. */

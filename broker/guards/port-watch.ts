@@ -8,7 +8,7 @@ import type { PortGuards } from "./port-guards.ts";
 /** Notifications within this many milliseconds are handled together. */
 const SETTLE = 5;
 const FRAMES_PER_LOOK = 256;
-/** A new veth is read again after this time: a runtime sets the peer's MAC and gets its address after it made the port. */
+/** A new veth is read again after this time: a runtime sets the peer's MAC after it made the port. */
 const SECOND_LOOK = 2 * SECOND;
 
 /** Between two checks of the tables, so that a program that fights over them costs little. */
@@ -26,7 +26,7 @@ export interface PortWatchOptions {
 }
 
 export interface PortWatch extends Keeper {
-  /** A pod may have got an address: match the new veths now. */
+  /** A pod or VM has got an address by CNI: find its port now. */
   findContainers(): void;
 }
 
@@ -38,7 +38,7 @@ export function createPortWatch({
   logged,
   trouble,
 }: PortWatchOptions): PortWatch {
-  const { links } = ports.bridge;
+  const { links, veths } = ports.bridge;
   /** When each new veth is due, earliest first. */
   const due = new Map<number, number>();
 
@@ -55,13 +55,14 @@ export function createPortWatch({
     keeper.touch();
   }
 
-  function findContainers(port: number): void {
-    const link = links.get(port);
-    if (findsContainers && link !== undefined)
-      ports
-        .findContainers(link)
-        .then(() => ports.sync())
-        .catch(trouble);
+  /** Either may come first: the veth, or the lease of its namespace. */
+  async function findContainers(newVeths: readonly number[]): Promise<void> {
+    const namespaces = await veths.withNewLeases();
+    const found = new Set(newVeths.flatMap((port) => links.get(port) ?? []));
+    for (const link of namespaces.size === 0 ? [] : links.all())
+      if (link.peer !== undefined && namespaces.has(link.peer.namespace)) found.add(link);
+    for (const link of found) await ports.findContainers(link);
+    ports.sync();
   }
 
   const keeper: Keeper = createKeeper({
@@ -77,12 +78,12 @@ export function createPortWatch({
         if (at > now) break;
         due.delete(port);
         links.refresh(port);
-        findContainers(port);
       }
-      for (const port of links.newVeths) if (!due.has(port)) due.set(port, now + SECOND_LOOK);
+      const newVeths = [...links.newVeths];
+      for (const port of newVeths) if (!due.has(port)) due.set(port, now + SECOND_LOOK);
       links.newVeths.clear();
-      if (isPodDue)
-        for (const port of due.keys()) if (!ports.hasContainers(port)) findContainers(port);
+      if (findsContainers && (isPodDue || newVeths.length > 0))
+        findContainers(newVeths).catch(trouble);
       isPodDue = false;
       ports.sync();
       const isRepairDue = now < nextRepair;

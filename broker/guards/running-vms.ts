@@ -2,9 +2,11 @@
 
 import { type Ip, type Mac, ipv4FromUint } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
+import { isOfContainer } from "#core/ledger/lease.ts";
+import { isCocoonVm } from "#core/ledger/vm.ts";
 import { isOfPool } from "#core/space/pool.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
-import { guardSets } from "#broker/node/guard-sets.ts";
+import { guardSets, twinSets } from "#broker/node/guard-sets.ts";
 import type { ArpAnswer, PortKernel, SetName } from "#broker/node/port-kernel.ts";
 import { assignedMac } from "#broker/bridge/links.ts";
 import type { PortGuards } from "./port-guards.ts";
@@ -76,6 +78,7 @@ export function recallPorts(
       hairpin: (isVm && isFiltered) || hairpin.has(`${name} . ${name}`),
     });
   }
+  recallCniPorts(ports, sets.keys);
   for (const key of sets.keys(guardSets.blocked) ?? []) ports.block(key);
 
   const place = (port: number | undefined, mac: Mac): void => {
@@ -92,6 +95,25 @@ export function recallPorts(
     place(Number(port), mac as Mac);
   }
   for (const mac of leases.macs()) place(kernel.learnedPort(mac), mac);
+}
+
+/** The namespaces are looked up only after the tables are written. No address may be unguarded until then. */
+function recallCniPorts(
+  { bridge }: PortGuards,
+  keysOf: (set: SetName) => readonly string[] | undefined,
+): void {
+  const pairs = [guardSets.podAddresses, twinSets.get(guardSets.podAddresses)]
+    .flatMap((set) => (set && keysOf(set)) ?? [])
+    .map((key) => key.split(" . "));
+  const byName = Map.groupBy(pairs, ([name]) => name);
+  const confined = new Set(keysOf(guardSets.confined));
+  for (const { index, name, peer } of bridge.links.all()) {
+    const leases = (byName.get(name) ?? [])
+      .flatMap(([, ip]) => bridge.options.ledger.lease(ip as Ip) ?? [])
+      .filter(isOfContainer);
+    if (peer !== undefined && (leases.length > 0 || confined.has(name)))
+      bridge.cniPorts.set(index, leases, confined.has(name) || leases.some(isCocoonVm));
+  }
 }
 
 export interface ScanOptions {

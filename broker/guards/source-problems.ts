@@ -22,12 +22,14 @@ interface Sender {
   readonly lessee: Mac | undefined;
   /** The frame's source, if that is the twin of `ip`. */
   readonly twin?: Ip | undefined;
+  /** The port has its addresses from CNI, so a reservation would give it none. */
+  readonly isOfCni?: boolean;
 }
 
 export function sourceProblem(
   { leases, options: { ledger, pool } }: Pick<Bridge, "leases" | "options">,
   site: NodeSite,
-  { port, mac, ip, lessee, twin }: Sender,
+  { port, mac, ip, lessee, twin, isOfCni = false }: Sender,
 ): Report {
   const record = ledger.vms.ofMac(mac) ?? (lessee && ledger.vms.ofMac(lessee));
   const [lease] = ledger.heldByGuest(mac);
@@ -51,7 +53,8 @@ export function sourceProblem(
   if (reservation !== undefined) return refused("reserved for another holder");
   if (ledger.lease(ip)?.state === "leased") return refused("leased to another holder");
   const isReservable = isOfPool(pool, ip) || staticHostFault(site, ip) === undefined;
-  if (isReservable && leases.of(mac).length === 0) return problemOf("dropped frames/static", facts);
+  if (isReservable && !isOfCni && leases.of(mac).length === 0)
+    return problemOf("dropped frames/static", facts);
   if (isOfPool(pool, ip) || spareAddressFault(site, ip) === undefined) return floating([]);
   if (twin !== undefined) return refused("not leased to it");
   const network = sourceFault(site, singlePrefix(ip));

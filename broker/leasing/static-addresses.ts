@@ -13,6 +13,7 @@ import {
   floatsOn,
   needsFloatingLease,
 } from "#core/decide/static-address.ts";
+import { decideLearnMac } from "#core/decide/vm-leases.ts";
 import { decideGuestRelease } from "#core/decide/vm.ts";
 import { asError } from "#core/errors.ts";
 import { isStatic } from "#core/ledger/static-lease.ts";
@@ -166,6 +167,18 @@ export function createStaticAddresses(options: StaticAddressesOptions): StaticAd
         : decideFloat(state, pool, { ip, members, outsidePool: () => undefined }, moment);
     });
 
+  /** A record grants addresses to a MAC. A VM that has its address from CNI may never show that MAC by DHCP. */
+  async function placeCniVms(): Promise<void> {
+    for (const { index, peer } of Array.from(bridge.links.all())) {
+      const mac = bridge.cniPorts.get(index)?.isVm === true ? peer?.mac : undefined;
+      if (mac === undefined || bridge.isPresent(mac) || !ledger.vms.ofMac(mac)) continue;
+      const { container } = await bridge.identify(mac, index);
+      if (container === undefined) continue;
+      await leasing.submit("REQUEST", (state) => decideLearnMac(state, container, mac));
+      place(index, mac);
+    }
+  }
+
   const keeper = createKeeper({
     name: "static addresses",
     period: PERIOD,
@@ -175,6 +188,7 @@ export function createStaticAddresses(options: StaticAddressesOptions): StaticAd
         needsFloatingLease(ledger, pool, one),
       );
       for (const { ip } of ended) if (gate.verdict().answer === "allocate") await restore(ip);
+      await placeCniVms();
       const answers: ArpAnswer[] = [];
       const unused: Ip[] = [];
       for (const { ip, holder } of ledger.reservations.all()) {

@@ -19,6 +19,7 @@ import {
   twinSets,
 } from "./guard-sets.ts";
 import {
+  CHECKED,
   DISCOVERY,
   IPV6_ENTRY,
   LINK_LOCAL,
@@ -172,10 +173,17 @@ function sourceChains(rules: GuardRules): readonly string[] {
     ...reporting(rules, "peer", "counter drop"),
     ...reporting(rules, "source", "counter drop"),
     ...withIpv6(...reporting(rules, "local", "return"), ...discoveryChains(isLogged)),
+    chain("confined", [
+      ...(rules.ipv6Prefix === undefined ? ["ether type ip6 accept"] : linkRules(isLogged, "")),
+      `${ARP} arp saddr ip 0.0.0.0 accept`,
+      "goto guest",
+    ]),
     chain("guest", [
+      ...each(({ ip, suffix }) => `iifname . ${ip} saddr @pods${suffix} accept`),
+      `${ARP} iifname . arp saddr ip @pods accept`,
       ...(rules.ipv6Prefix === undefined
         ? ["iifname . ether saddr @macs ether type ip6 accept"]
-        : linkRules(isLogged)),
+        : linkRules(isLogged, "iifname . ether saddr @macs ")),
       `iifname . ether saddr @macs ${ARP} iifname . arp saddr ether @macs arp saddr ip 0.0.0.0 accept`,
       ...(rules.grants === undefined ? [] : sourceRules(rules.grants, families, ARP)),
       // Every VM sends these before it has a lease. They are not worth a report.
@@ -192,7 +200,8 @@ function sourceChains(rules: GuardRules): readonly string[] {
     ]),
     chain("request", [
       "iifname . ether saddr . ip saddr @addresses accept",
-      "iifname @guarded ip saddr != 0.0.0.0 drop",
+      "iifname . ip saddr @pods accept",
+      ...CHECKED.map((ports) => `${ports} ip saddr != 0.0.0.0 drop`),
       "iifname . ether saddr @macs accept",
       "iifname @occupied drop",
       "iifname @pinned drop",
@@ -207,7 +216,7 @@ function sourceChains(rules: GuardRules): readonly string[] {
       ),
       "iifname @elsewhere accept",
       // 802.1Q and 802.1ad. Versions of nft differ in whether the matches below see through a tag.
-      `iifname @guarded ${TAGGED} goto on_source`,
+      ...CHECKED.map((ports) => `${ports} ${TAGGED} goto on_source`),
       ...withIpv6(DISCOVERY),
       ...each(isOwn),
       // Receivers strip any number of tags with VLAN ID 0, so these could hide a source.
@@ -221,6 +230,7 @@ function sourceChains(rules: GuardRules): readonly string[] {
       ...each(({ ip, suffix }) => `ether saddr . ${ip} saddr @blocked${suffix} goto on_source`),
       "ether saddr . arp saddr ip @blocked goto on_source",
       ...withIpv6(...LINK_LOCAL),
+      "iifname @confined goto confined",
       "iifname != @occupied jump unplaced",
       "iifname @guarded goto guest",
       ...each(

@@ -54,6 +54,8 @@ export const guardSets = {
   /** VM ports, and those of them that have had their first MAC. */
   guarded: setIn(SOURCE_TABLE, "guarded", PORT),
   occupied: setIn(SOURCE_TABLE, "occupied", PORT),
+  /** Ports of VMs that have their addresses from CNI. They are checked by address, under any MAC that is not another port's. */
+  confined: setIn(SOURCE_TABLE, "confined", PORT),
   /** MACs that belong to one port, and those ports. */
   taken: setIn(SOURCE_TABLE, "taken", MAC),
   macs: setIn(SOURCE_TABLE, "macs", PORT, MAC),
@@ -65,6 +67,7 @@ export const guardSets = {
   /** Addresses that belong to one port, and those ports. */
   leased: setIn(SOURCE_TABLE, "leased", IP),
   addresses: setIn(SOURCE_TABLE, "addresses", PORT, MAC, IP),
+  /** The addresses that CNI gave to the pod or VM behind a port. */
   podAddresses: setIn(SOURCE_TABLE, "pods", PORT, IP),
   /** Further source prefixes of a port, each as its first and last address. */
   prefixes: setIn(SOURCE_TABLE, "prefixes", PORT, IP, IP),

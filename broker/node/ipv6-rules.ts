@@ -17,6 +17,9 @@ const SOLICITATIONS = [
 ];
 const NEIGHBOUR_RATE = "50/second burst 100 packets";
 
+/** The matches for ports that may send only from their own addresses. */
+export const CHECKED = ["iifname @guarded", "iifname @confined"] as const;
+
 /** The target of a neighbour advertisement. An older nft lacks the name, and a newer one refuses the offset as an address. */
 export const TARGET = { name: "icmpv6 taddr", offset: "@th,64,128" } as const;
 
@@ -86,7 +89,7 @@ export const discoveryChains = (isLogged: boolean): readonly string[] => [
   // nft 1.0.2 cannot look up the claims of these messages. They are copied over the sources, which the check then judges.
   chain("discovery", [
     `${IPV6} icmpv6 type nd-neighbor-advert ip6 saddr set ${TARGET.name}`,
-    "iifname != @guarded return",
+    "iifname != @guarded iifname != @confined return",
     // Room for one option, so that no second one names another MAC.
     "ip6 length > 32 counter drop",
     // In two parts, because nft lists a whole MAC in a form that it cannot read again.
@@ -96,14 +99,16 @@ export const discoveryChains = (isLogged: boolean): readonly string[] => [
     "jump on_local",
     "ip6 saddr @claimed counter drop",
     // The address may be that of a silent neighbour. The asker repeats its question.
-    ...(isLogged ? ["iifname @guarded icmpv6 type nd-neighbor-advert counter drop"] : []),
+    ...(isLogged ? CHECKED : []).map(
+      (ports) => `${ports} icmpv6 type nd-neighbor-advert counter drop`,
+    ),
   ]),
 ];
 
-/** What a VM may send without its twin. */
-export const linkRules = (isLogged: boolean): readonly string[] => [
+/** What a VM may send without its twin. `ownMac` matches the MACs that it may use. */
+export const linkRules = (isLogged: boolean, ownMac: string): readonly string[] => [
   // The broker has these from the log.
   ...(isLogged ? SOLICITATIONS.map((match) => `${match} drop`) : []),
-  "iifname . ether saddr @macs ip6 saddr fe80::/10 accept",
-  "iifname . ether saddr @macs ip6 saddr :: meta l4proto icmpv6 accept",
+  `${ownMac}ip6 saddr fe80::/10 accept`,
+  `${ownMac}ip6 saddr :: meta l4proto icmpv6 accept`,
 ];
