@@ -1,23 +1,21 @@
-// Task: finds by ARP the addresses that the kernel does not show. It listens on the open ports, and asks them before each allocation.
+// Task: finds by ARP the addresses that the kernel does not show. It records what the open ports send and answer.
 // Ports that no lease or namespace explains are also asked from time to time.
 
 import { type Ip, type Mac, parseIp, parseMac } from "#core/address/address.ts";
-import type { Pool } from "#core/address/range.ts";
 import { nextAddresses } from "#core/decide/choose-address.ts";
 import { isOfSubnets } from "#core/ledger/static-hosts.ts";
 import { isFloating } from "#core/ledger/static-lease.ts";
-import { sharedRun } from "#core/shared-run.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
 import { isCniPort } from "#broker/bridge/links.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import type { HolderSearch } from "#broker/leasing/holder-check.ts";
 import type { ArpAnswer } from "#broker/node/port-kernel.ts";
-import type { ArpListener, ArpWire } from "#broker/node/arp-wire.ts";
+import type { ArpWire } from "#broker/node/arp-wire.ts";
+import { runTasks } from "#broker/task.ts";
+import { createArpQuestions } from "./arp-questions.ts";
 import { HeardHolders } from "./heard-holders.ts";
 import { OpenPorts, type OpenPortsOptions } from "./open-ports.ts";
 
-/** A request waits this long after each of its two questions. */
-const PATIENCE: Millis = 100;
 /** Most VMs and pods have a lease by then. The wait doubles after each question. */
 const FIRST_WAIT = 2 * SECOND;
 const LONGEST_WAIT = MINUTE;
@@ -25,7 +23,6 @@ const LONGEST_WAIT = MINUTE;
 const WINDOW = 256;
 /** The later questions to a checked port are few, because a VM that has not booted leaves them in its tap's queue. */
 const CHECKED_WINDOW = 16;
-const NEVER = new AbortController().signal;
 
 type Stored = { readonly port: number; readonly mac: string; readonly ip: string };
 
@@ -70,7 +67,7 @@ export function createArpHolders(options: ArpHoldersOptions): ArpHolders {
   const { ledger, pool, now } = bridge.options;
   const open = new OpenPorts(options);
   const ports = new Map<number, AskedPort>();
-  let listener: ArpListener | undefined;
+  let isListening = false;
   let isSaved = true;
   const heard = new HeardHolders({
     ...options,
@@ -108,17 +105,22 @@ export function createArpHolders(options: ArpHoldersOptions): ArpHolders {
     return peer?.mac === mac && peer.namespace >= 0;
   }
 
-  function catchUp(): void {
-    listener?.read((one) => void (open.has(one.port) && !isOfNamespace(one) && saw(one)));
-  }
+  const questions = createArpQuestions({
+    ...options,
+    open,
+    opened: () => keeper.touch(),
+    heard(sender, isAnswer) {
+      if (isAnswer) options.readNamespaces();
+      if (isAnswer || (open.has(sender.port) && !isOfNamespace(sender))) saw(sender);
+    },
+  });
 
-  /** Asks on one link, which may be the bridge itself. */
-  async function scan(index: number, ips: ReadonlySet<Ip>, signal: AbortSignal, patience?: Millis) {
+  async function scan(index: number, ips: ReadonlySet<Ip>, signal: AbortSignal) {
     const answers: ArpAnswer[] = [];
     const mac = links.bridge?.mac;
-    const questions = [...ips].map((ip) => ({ wanted: ip, sender: gatewayOf(ip) }));
+    const asked = [...ips].map((ip) => ({ wanted: ip, sender: gatewayOf(ip) }));
     const answered = (answer: ArpAnswer): void => void (ips.has(answer.ip) && answers.push(answer));
-    if (mac !== undefined) await wire.scan({ index, mac }, questions, answered, signal, patience);
+    if (mac !== undefined) await wire.scan({ index, mac }, asked, answered, signal);
     options.readNamespaces();
     return answers;
   }
@@ -159,27 +161,6 @@ export function createArpHolders(options: ArpHoldersOptions): ArpHolders {
     answers.forEach(saw);
   }
 
-  const newRound = () => ({
-    ips: new Set<Ip>(),
-    pools: new Map<string, { pool: Pool; callers: number; ahead: number }>(),
-  });
-  let nextRound = newRound();
-  const askBridge = sharedRun(async () => {
-    const { ips, pools } = nextRound;
-    nextRound = newRound();
-    // Callers that wait together have all chosen the same address, and each will take another.
-    for (const next of pools.values())
-      for (const ip of nextAddresses(ledger, next.pool, next.callers + next.ahead)) ips.add(ip);
-    (await scan(links.bridge?.index ?? 0, ips, NEVER, PATIENCE)).forEach(saw);
-  });
-
-  /** The socket costs every packet of the node a little, so it exists only with an open port. */
-  function listen(isWanted: boolean): void {
-    if (isWanted) return void (listener ??= wire.listen());
-    listener?.[Symbol.dispose]();
-    listener = undefined;
-  }
-
   async function save(): Promise<void> {
     if (isSaved) return;
     isSaved = true;
@@ -188,8 +169,7 @@ export function createArpHolders(options: ArpHoldersOptions): ArpHolders {
   }
 
   function takeNews(): Promise<void> {
-    listen(open.any());
-    catchUp();
+    isListening = questions.listen();
     return save();
   }
 
@@ -201,38 +181,27 @@ export function createArpHolders(options: ArpHoldersOptions): ArpHolders {
       // One port at a time, so that many idle ports cause no burst of frames.
       for (const [port, state] of ports)
         if (state.due <= now()) await askPort(port, state, signal).then(takeNews);
-      return ports.size === 0 && listener === undefined ? undefined : FIRST_WAIT / 2;
+      return ports.size === 0 && !isListening ? undefined : FIRST_WAIT / 2;
     },
   });
   return {
     ...keeper,
     pool,
-    catchUp,
+    catchUp: questions.catchUp,
+    ask: questions.ask,
     async run(signal) {
-      await keeper.run(signal).finally(() => listen(false));
+      await runTasks([keeper, questions.ahead], signal).finally(questions.close);
       await save();
     },
     mustAsk: (asker) =>
       asker === "operator"
         ? Iterator.from(links.all()).some((link) => open.live(link.index) && !isCniPort(link))
         : open.any(asker),
-    async ask(ips, next) {
-      const round = nextRound;
-      const { callers = 0, ahead = 0 } = round.pools.get(next.pool.name) ?? {};
-      for (const ip of ips) round.ips.add(ip);
-      round.pools.set(next.pool.name, {
-        pool: next.pool,
-        callers: callers + 1,
-        ahead: Math.max(ahead, next.ahead),
-      });
-      await askBridge();
-      return round.ips;
-    },
     setLink(port) {
       open.setLink(port);
       if (open.live(port) !== undefined) {
         if (!ports.has(port)) follow(port).isNew = true;
-        if (listener === undefined && open.has(port)) keeper.touch();
+        if (!isListening && open.has(port)) keeper.touch();
         return;
       }
       ports.delete(port);

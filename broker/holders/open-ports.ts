@@ -60,6 +60,10 @@ export class OpenPorts {
     return this.#options.bridge.links.get(port)?.kind === "tun" || !this.isKnown(port);
   }
 
+  all(): readonly number[] {
+    return [...this.#candidates].filter((port) => this.has(port));
+  }
+
   /** A namespace that asks for an address does not wait for its own answer. */
   any(asker?: number): boolean {
     const link = this.#options.bridge.links.get(asker ?? 0);

@@ -23,7 +23,7 @@ export interface HolderSearch {
   /** Asks by ARP, together with other callers, and records the holders. Returns all addresses that were asked for. */
   readonly ask: (
     ips: readonly Ip[],
-    next: { pool: Pool; ahead: number },
+    next: { pool: Pool; ahead: number; isOffered?: boolean },
   ) => Promise<ReadonlySet<Ip>>;
 }
 
@@ -38,11 +38,12 @@ interface Check {
   readonly about?: readonly Ip[] | undefined;
 }
 
-/** Repeats `attempt` until `mayGive` has accepted its addresses. Only a question that was sent after this call counts. */
+/** Repeats `attempt` until `mayGive` has accepted its addresses. Only a question that was sent after this call counts, or that of the addresses' offer. */
 export async function untilAsked<Outcome>(
   holders: HolderSearch,
   pool: Pool,
   attempt: (mayGive: (ips: readonly Ip[]) => boolean) => Promise<Outcome>,
+  isOffered: (ip: Ip) => boolean = () => false,
 ): Promise<Outcome> {
   const asked: ReadonlySet<Ip>[] = [];
   let missing: readonly Ip[] = [];
@@ -58,13 +59,13 @@ export async function untilAsked<Outcome>(
       throw new BrokerError("overloaded", "each address that was chosen turned out to be in use", {
         hint: "try again; cocoon-net status shows the ports that answer ARP for many addresses",
       });
-    asked.push(await holders.ask(missing, { pool, ahead }));
+    asked.push(await holders.ask(missing, { pool, ahead, isOffered: missing.every(isOffered) }));
   }
 }
 
 /** {@link Leasing.submit} for a decision that may lease or reserve an address. Without an open port, it adds no wait. */
 export function submitChecked<Outcome>(
-  leasing: Pick<Leasing, "submit">,
+  leasing: Pick<Leasing, "submit" | "ledger">,
   { holders, asker, pool, about = [] }: Check,
   verb: Verb,
   decide: Decide<Outcome>,
@@ -76,10 +77,11 @@ export function submitChecked<Outcome>(
       const given = decision.changes.flatMap((change) => newlyGiven(ledger, change));
       return mayGive([...about, ...given]) ? decision : unchanged(decision.outcome);
     }),
+    (ip) => leasing.ledger.offer(ip) !== undefined,
   );
 }
 
-/** The writer for an operator's reservations. They can wait for the answers of all ports. */
+/** The writer for an operator's reservations. All ports are asked for them. */
 export const forOperator = (leasing: Leasing, holders: HolderSearch) => ({
   ledger: leasing.ledger,
   submit<Outcome>(verb: Verb, decide: Decide<Outcome>, about?: readonly Ip[]): Promise<Outcome> {

@@ -115,15 +115,20 @@ async function receive(fd: number, after: Millis, { received, signal }: ArpScan)
   readPackets(fd, received);
 }
 
+interface ArpQueue extends Disposable {
+  send(link: number, arp: ArpFrame): void;
+  read(received: ArpScan["received"]): void;
+}
+
 /** Queues the ARP packets that arrive on any link, until they are read. */
-export function openArpQueue(): Disposable & { read(received: ArpScan["received"]): void } {
+export function openArpQueue(): ArpQueue {
   using opened = new DisposableStack();
   const fd = opened.adopt(openFrameSocket(), socketCalls.close);
   trySetOption(fd, "receiveBufferForce", int32(BUFFER_BYTES));
   attachFilter(fd, arpFilter());
   bindToArrivals(fd, 0, "the socket for ARP");
   const held = opened.move();
-  return { read: (received) => readPackets(fd, received), [Symbol.dispose]: () => held.dispose() };
+  return { send: (link, arp) => void sendArp(fd, link, arp), read: (received) => readPackets(fd, received), [Symbol.dispose]: () => held.dispose() };
 }
 
 function readPackets(fd: number, received: ArpScan["received"]): void {

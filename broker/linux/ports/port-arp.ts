@@ -20,7 +20,14 @@ const ofStations =
 
 export function listenForArp(): ArpListener {
   const queue = openArpQueue();
-  return { ...queue, read: (heard) => queue.read(ofStations(heard)) };
+  return {
+    ask({ index, mac }, questions) {
+      for (const { wanted, sender } of questions)
+        queue.send(index, { sender: { mac, ip: sender }, target: { ip: wanted } });
+    },
+    read: (heard) => queue.read(ofStations(heard)),
+    [Symbol.dispose]: queue[Symbol.dispose],
+  };
 }
 
 export const scanBridge: ArpWire["scan"] = async (
@@ -28,13 +35,12 @@ export const scanBridge: ArpWire["scan"] = async (
   questions,
   answered,
   signal,
-  patience = 300,
 ) => {
   await scanArp({
     link: bridge.index,
     onPorts: true,
     attempts: 2,
-    patience,
+    patience: 300,
     requests: () =>
       questions.map(({ wanted, sender }) => ({
         sender: { mac: bridge.mac, ip: sender },
