@@ -62,7 +62,7 @@ export interface LoggedFramesOptions {
 }
 
 export function handleLoggedFrame(frame: LoggedFrame, options: LoggedFramesOptions): void {
-  const { ports, problems, kernel, isGateway, ipv6 } = options;
+  const { ports, problems, ipv6 } = options;
   const { links, table } = ports.bridge;
   const { port, mac, vlan, etherType } = frame;
   const prefix = frame.prefix as ReportPrefix;
@@ -74,7 +74,7 @@ export function handleLoggedFrame(frame: LoggedFrame, options: LoggedFramesOptio
     return local && vlan === undefined ? ipv6?.locals.claim(port, local) : undefined;
   }
   // A twin counts as its IPv4 address.
-  const { ip = source && ipv6?.ipv4Of(source), askedFor } = addressesIn(frame);
+  const { ip = source && ipv6?.ipv4Of(source) } = addressesIn(frame);
   if (prefix === "flood") {
     options.flooded();
     return problems.flooding(port, mac);
@@ -88,6 +88,8 @@ export function handleLoggedFrame(frame: LoggedFrame, options: LoggedFramesOptio
     if (verdict.kind !== "refused") ports.place(port, mac);
     else if (verdict.reason !== "no-port")
       problems.dropped({ port, mac, ip, reason: verdict.reason });
+    // The frame was dropped while an earlier one was getting the lease.
+    if (prefix === "source" && verdict.kind !== "refused") answerForGateway(frame, options);
   } else if (prefix === "taken") {
     const isBridge = mac === links.bridge.mac;
     links.refresh(table.holder(mac) ?? port);
@@ -118,11 +120,13 @@ export function handleLoggedFrame(frame: LoggedFrame, options: LoggedFramesOptio
       lessee,
     } as const;
     const leased = options.leaseStatic?.({ port, mac, ip });
-    if (leased === undefined) problems.dropped(drop);
-    else void leased.then((isLeased) => isLeased || problems.dropped(drop));
-    // A restored VM needs the gateway's MAC to renew. The kernel must not answer, because it would learn the sender's address.
-    if (askedFor !== undefined && isGateway(askedFor) && !isGateway(ip))
-      kernel.sendArpReply(port, { mac: links.bridge.mac, ip: askedFor }, { mac, ip });
+    const finish = (isLeased: boolean): void => {
+      if (!isLeased) problems.dropped(drop);
+      answerForGateway(frame, options);
+    };
+    // A static VM sends as soon as it has the answer, so its lease must be in force by then.
+    if (leased === undefined) finish(false);
+    else void leased.then(finish).catch(options.trouble);
   }
   // The kernel reports a lost carrier up to a second late. A VM that changed ports meanwhile need not ask twice.
   if (prefix !== "taken" || ip === undefined || (table.holder(mac) ?? port) !== port) return;
@@ -130,6 +134,15 @@ export function handleLoggedFrame(frame: LoggedFrame, options: LoggedFramesOptio
   if (request === undefined) return;
   ports.sync();
   options.serve(request, ip, port);
+}
+
+/** A restored VM needs the gateway's MAC to renew. The kernel must not answer, because it would learn the sender's address. */
+function answerForGateway(frame: LoggedFrame, { ports, kernel, isGateway }: LoggedFramesOptions): void {
+  const { ip, askedFor } = addressesIn(frame);
+  const gatewayMac = ports.bridge.links.bridge?.mac;
+  if (ip === undefined || askedFor === undefined || gatewayMac === undefined) return;
+  if (isGateway(askedFor) && !isGateway(ip))
+    kernel.sendArpReply(frame.port, { mac: gatewayMac, ip: askedFor }, { mac: frame.mac, ip });
 }
 
 /** The peer's MAC may have changed without a notification, or the port may lead to a container. */
