@@ -137,7 +137,10 @@ export function handleLoggedFrame(frame: LoggedFrame, options: LoggedFramesOptio
 }
 
 /** A restored VM needs the gateway's MAC to renew. The kernel must not answer, because it would learn the sender's address. */
-function answerForGateway(frame: LoggedFrame, { ports, kernel, isGateway }: LoggedFramesOptions): void {
+function answerForGateway(
+  frame: LoggedFrame,
+  { ports, kernel, isGateway }: LoggedFramesOptions,
+): void {
   const { ip, askedFor } = addressesIn(frame);
   const gatewayMac = ports.bridge.links.bridge?.mac;
   if (ip === undefined || askedFor === undefined || gatewayMac === undefined) return;

@@ -71,12 +71,15 @@ export function submitChecked<Outcome>(
   decide: Decide<Outcome>,
 ): Promise<Outcome> {
   if (holders?.mustAsk(asker) !== true) return leasing.submit(verb, decide);
-  return untilAsked(holders, pool ?? holders.pool, (mayGive) =>
-    leasing.submit(verb, (ledger, moment) => {
-      const decision = decide(ledger, moment);
-      const given = decision.changes.flatMap((change) => newlyGiven(ledger, change));
-      return mayGive([...about, ...given]) ? decision : unchanged(decision.outcome);
-    }),
+  return untilAsked(
+    holders,
+    pool ?? holders.pool,
+    (mayGive) =>
+      leasing.submit(verb, (ledger, moment) => {
+        const decision = decide(ledger, moment);
+        const given = decision.changes.flatMap((change) => newlyGiven(ledger, change));
+        return mayGive([...about, ...given]) ? decision : unchanged(decision.outcome);
+      }),
     (ip) => leasing.ledger.offer(ip) !== undefined,
   );
 }

@@ -20,7 +20,7 @@ import {
   nameProblems,
   positionProblems,
 } from "./forward-problems.ts";
-import { returnsViaHome } from "./nat-rules.ts";
+import { mustExemptBridged, returnsViaHome } from "./nat-rules.ts";
 import { ipv6Obstacle, prefixOverlaps, readIpv6Host } from "./ipv6-host.ts";
 import { desiredDualStack, ipv6ForwardingKey } from "./ipv6.ts";
 import {
@@ -163,9 +163,9 @@ async function look(
   const exits = filters ? await exitNics(sender, links, ports.routing) : [];
   const network = { ...recorded, exitNics: exits };
   const host = await readIpv6Host(network, links, ports);
-  const desired = desiredDualStack(network, host);
+  const planned = desiredDualStack(network, host);
   const { takenOver, sysctls: earlier } = ports.memory.load();
-  const needed = new Set([...desired.sysctls, ...desired.bridgeSysctls].map(({ key }) => key));
+  const needed = new Set([...planned.sysctls, ...planned.bridgeSysctls].map(({ key }) => key));
   // Earlier releases turned rp_filter off, and other traffic may rely on that until the next boot.
   const isLeftOff = (key: string): boolean =>
     key.endsWith("/rp_filter") && ports.sysctls.read(key) === "0";
@@ -188,7 +188,10 @@ async function look(
   });
   if (bridge.kind === "foreign") throw bridge.error;
   const master = bridge.kind === "absent" ? undefined : bridge.link.index;
-  const rules = desired.chains.length === 0 ? undefined : await observeRules(desired.chains, ports);
+  const rules = planned.chains.length === 0 ? undefined : await observeRules(planned.chains, ports);
+  const exemptsBridged =
+    rules !== undefined && mustExemptBridged(name, links, rules, ports.sysctls);
+  const desired = exemptsBridged ? desiredDualStack({ ...network, exemptsBridged }, host) : planned;
   const hasIpv6 = network.ipv6Prefix !== undefined;
   const sysctl = (key: string) => ports.sysctls.read(key);
   return {

@@ -42,6 +42,8 @@ export interface NodeNetwork extends BridgeBlocks {
   readonly sourceCidrs?: readonly Prefix[];
   readonly masquerade: boolean;
   readonly noMasqueradeCidrs: readonly Prefix[];
+  /** Frames that cross another bridge are not masqueraded. */
+  readonly exemptsBridged?: boolean;
   readonly dropCidrs: readonly Prefix[];
   /** Drops forwarded traffic from the bridge to the node's own subnet. */
   readonly dropInternalAccess: boolean;

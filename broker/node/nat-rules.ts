@@ -3,6 +3,7 @@
 import { type Prefix, containsIp, formatPrefix } from "#core/address/prefix.ts";
 import type { Flow } from "#core/flow.ts";
 import { type BridgeBlocks, blocksOf, sharedSubnets } from "./bridge-blocks.ts";
+import type { NodeLink, NodeRules, NodeSysctls } from "./machine.ts";
 
 interface Translation extends BridgeBlocks {
   readonly bridge: string;
@@ -10,6 +11,7 @@ interface Translation extends BridgeBlocks {
   readonly clusterCidrs?: readonly Prefix[];
   readonly masquerade: boolean;
   readonly noMasqueradeCidrs: readonly Prefix[];
+  readonly exemptsBridged?: boolean;
 }
 
 /** One range of the other family would make iptables refuse the whole chain. */
@@ -20,7 +22,36 @@ export function postroutingRules(network: Translation): readonly string[] {
   if (!network.masquerade) return [];
   const rules = blocksOf(network).flatMap(({ subnet }) => masqueradeRules(network, subnet));
   const canReceiveVms = (network.clusterCidrs ?? []).length + sharedSubnets(network).length > 0;
-  return canReceiveVms ? [...OPEN_CONNECTIONS, ...rules] : rules;
+  return [
+    ...(network.exemptsBridged === true ? [BRIDGED] : []),
+    ...(canReceiveVms ? OPEN_CONNECTIONS : []),
+    ...rules,
+  ];
+}
+
+/** br_netfilter shows a frame to the NAT rules on each bridge that it crosses, also before it has reached ours. */
+const BRIDGED = "-m physdev --physdev-is-bridged -j RETURN";
+
+/**
+ * Whether a veth joins another bridge to a link of this host, as Proxmox's firewall does for each VM. Other hosts do not get the
+ * rule: its match loads br_netfilter, and small kernels lack it. A rule that stands stays, so that it does not follow each VM.
+ */
+export function mustExemptBridged(
+  bridge: string,
+  links: readonly NodeLink[],
+  rules: NodeRules,
+  sysctls: NodeSysctls,
+): boolean {
+  const others = links.filter(({ kind, name }) => kind === "bridge" && name !== bridge);
+  const indexes = new Set<number | undefined>(others.map(({ index }) => index));
+  const isChained = links.some(
+    ({ kind, master, peerNamespace }) =>
+      kind === "veth" && peerNamespace === undefined && indexes.has(master),
+  );
+  const stands = rules.tables.nat.some(
+    (line) => line.startsWith("-A COCOON-NET-") && line.endsWith(BRIDGED),
+  );
+  return stands || (isChained && sysctls.read("net/bridge/bridge-nf-call-iptables") !== undefined);
 }
 
 /**

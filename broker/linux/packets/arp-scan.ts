@@ -128,7 +128,11 @@ export function openArpQueue(): ArpQueue {
   attachFilter(fd, arpFilter());
   bindToArrivals(fd, 0, "the socket for ARP");
   const held = opened.move();
-  return { send: (link, arp) => void sendArp(fd, link, arp), read: (received) => readPackets(fd, received), [Symbol.dispose]: () => held.dispose() };
+  return {
+    send: (link, arp) => void sendArp(fd, link, arp),
+    read: (received) => readPackets(fd, received),
+    [Symbol.dispose]: () => held.dispose(),
+  };
 }
 
 function readPackets(fd: number, received: ArpScan["received"]): void {

@@ -30,12 +30,7 @@ export function listenForArp(): ArpListener {
   };
 }
 
-export const scanBridge: ArpWire["scan"] = async (
-  bridge,
-  questions,
-  answered,
-  signal,
-) => {
+export const scanBridge: ArpWire["scan"] = async (bridge, questions, answered, signal) => {
   await scanArp({
     link: bridge.index,
     onPorts: true,
