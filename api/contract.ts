@@ -63,6 +63,8 @@ export const poolStatus = z.object({
   quarantined: count,
   /** Reserved and not in use. */
   reserved: z.optional(count),
+  /** What new holders can get: free, cooling, or leased to a VM that is gone. */
+  available: z.optional(count),
 });
 export type PoolStatus = z.infer<typeof poolStatus>;
 

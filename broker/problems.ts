@@ -24,6 +24,7 @@ const lasting = {
 /** What the log calls each failure that needs no further word. */
 const names = {
   ...lasting,
+  absences: "record of absent VMs",
   "addresses-in-use": "addresses in use",
   commit: "commit",
   "after-commit": "after a commit",

@@ -104,6 +104,8 @@ const nodeSchema = z.looseObject({
   eniIDs: z._default(z.array(z.string()), []),
   size: z._default(z.number(), 0),
   used: z._default(z.number(), 0),
+  /** Addresses that new holders can get. Absent up to 0.3.0. */
+  available: z.optional(z.number()),
   /** The bridge's address. */
   gateway: z.optional(z.string()),
   /** The IPv6 prefix that it serves. */

@@ -16,6 +16,8 @@ export const OFFER_HOLD_SCARCE = 5 * SECOND;
 export const PROBE_GRACE = 2 * SECOND;
 /** A probe that has held its address longer than this cools down like any other holder. */
 export const PROBE_LIFE = MINUTE;
+/** After a reboot, a VM has this long to return before its address is available. */
+export const RETURN_TIME = 5 * MINUTE;
 export const TOMBSTONE_TIME = 10 * MINUTE;
 export const TOMBSTONE_LIMIT = 16_384;
 export const AFFINITY_LIMIT = 65_536;

@@ -26,9 +26,10 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refused a pod or VM because its pool is full"
           action: "On the node: cocoon-net status names the command that enlarges the pool"
+      # Brokers up to 0.3.0 report no available addresses.
       - alert: CocoonNetPoolNearlyFull
         expr: >-
-          sum without (state) (cocoon_net_addresses{state="free"})
+          (cocoon_net_addresses_available or sum without (state) (cocoon_net_addresses{state=~"free|cooling"}))
           < 0.1 * sum without (state) (cocoon_net_addresses)
           unless on (instance) cocoon_net_pool_growing == 1
         for: 10m

@@ -4,7 +4,6 @@ import { type FurtherBlock, nextGrowth } from "#core/cluster/growth.ts";
 import { type BrokerError, toBrokerError } from "#core/errors.ts";
 import type { GrowthEvent } from "#core/events.ts";
 import { type Millis, MINUTE, SECOND, backoff } from "#core/time.ts";
-import { freeIn } from "#core/holdings/use.ts";
 import type { Pool } from "#core/address/range.ts";
 import type { TakenPrefixes } from "#core/space/space.ts";
 import { type Exclusively, oneAtATime } from "#core/one-at-a-time.ts";
@@ -26,9 +25,8 @@ export interface GivenPool {
 }
 
 export interface GrowerOptions {
-  readonly given: GivenPool;
-  /** Addresses that probes hold for a moment. They count as free. */
-  readonly probes?: () => number;
+  /** Addresses that new holders can get. */
+  readonly available: () => number;
   /** Whether there is nothing to take and nothing to give back. */
   readonly isIdle: () => boolean;
   /** Another one where what the node has must be looked at anew; undefined while nothing may be changed. */
@@ -53,7 +51,7 @@ export interface Grower extends Keeper {
 }
 
 export function createGrower(options: GrowerOptions): Grower {
-  const { given, now, tell } = options;
+  const { now, tell } = options;
   /** Of which every block was brought to where it was going. */
   let settled: Supply | undefined;
   let [failures, rests, refused] = [0, -Infinity, -Infinity];
@@ -106,7 +104,7 @@ export function createGrower(options: GrowerOptions): Grower {
     }
     const growth = nextGrowth(
       {
-        free: freeIn(given.space, given.pool) + (options.probes?.() ?? 0),
+        free: options.available(),
         blocks: watched(supply.blocks()),
         isDry: now() - refused < DRY,
       },

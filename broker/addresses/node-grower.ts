@@ -1,5 +1,6 @@
 // The grower as a task of a node's broker: idle unless the pool was made with --pool-size auto, or has further blocks from such a time.
 
+import { availableIn } from "#core/decide/capacity.ts";
 import { inWords } from "#core/errors.ts";
 import { capabilitiesOf } from "#core/platforms.ts";
 import { furtherPrefixes } from "#core/holdings/holdings.ts";
@@ -40,8 +41,8 @@ export function nodeGrower(node: GrowingNode): Grower | undefined {
     return undefined;
   }
   const grower = createGrower({
-    probes: () => ledger.countProbes(),
-    given,
+    // Probes hold their addresses only for a moment.
+    available: () => Number(availableIn(ledger, pool)) + ledger.countProbes(),
     isIdle() {
       if (machineOf(addresses.file).machine === undefined) return true;
       const provisioning = provisioningOf(addresses.file);

@@ -13,7 +13,7 @@ import type { Pool } from "#core/address/range.ts";
 import { decideFloatVms } from "#core/decide/float-vms.ts";
 import { decideReserve, decideUnreserve, describeUser, leasesOf } from "#core/decide/reserve.ts";
 import { decideReserveNamed, findVm, macsOfVm } from "#core/decide/vm-record.ts";
-import { BrokerError, hasCode } from "#core/errors.ts";
+import { BrokerError } from "#core/errors.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import type { Reservation } from "#core/ledger/reservations.ts";
 import { isServed } from "#core/ledger/static-hosts.ts";
@@ -27,7 +27,7 @@ import { readIp, readList, readMac, readName } from "./vm-input.ts";
 
 export interface ReservationOptions extends Omit<VmHandlerOptions, "site"> {
   readonly pool: Pool;
-  readonly vms: { reuseOne(pool: Pool): Promise<boolean> };
+  readonly vms: { makeRoom(pool: Pool, refusal: BrokerError): Promise<boolean> };
   /** Whether Cocoon's daemon supplies VM names now. */
   readonly hasVmNames: () => boolean;
   /** Default: the pool alone. */
@@ -100,7 +100,7 @@ export function createReservationHandlers(options: ReservationOptions): Reservat
       const request = readRequest(body);
       const reserve = await (request.floating === undefined ? single(request) : floating(request));
       let outcome = await reserve();
-      while (hasCode(outcome, "pool-exhausted") && (await vms.reuseOne(pool)))
+      while (outcome instanceof BrokerError && (await vms.makeRoom(pool, outcome)))
         outcome = await reserve();
       if (outcome instanceof BrokerError) throw outcome;
       const reservation = outcome;

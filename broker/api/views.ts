@@ -6,7 +6,7 @@ import { countCooling, countQuarantined, isHandedOver } from "#core/ledger/hande
 import { isServed, leasePoolOf } from "#core/ledger/static-hosts.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { type Lease, type Owner, describeOwner, dhcp6End } from "#core/ledger/lease.ts";
-import { idleReservations } from "#core/decide/capacity.ts";
+import { availableIn, idleReservations } from "#core/decide/capacity.ts";
 import { describeReservation } from "#core/ledger/reservations.ts";
 import { describeLessee, isFloating, isOfGroup } from "#core/ledger/static-lease.ts";
 import { type VmState, vmNameOf } from "#core/ledger/vm.ts";
@@ -102,7 +102,10 @@ function standingOffer(ledger: Ledger, ip: Ip): Offer | undefined {
   return state === undefined || state === "cooling" ? ledger.offer(ip) : undefined;
 }
 
-export function poolView(ledger: Ledger, pool: Pool): PoolStatus {
+/** Only the brokers of earlier releases answer without `available`. */
+type PoolView = PoolStatus & { readonly available: number };
+
+export function poolView(ledger: Ledger, pool: Pool): PoolView {
   const size = pool.sets.reduce((sum, set) => sum + poolSize(set), 0n);
   const leased = ledger.count(pool.name, "leased");
   const quarantined = countQuarantined(ledger, pool);
@@ -126,6 +129,7 @@ export function poolView(ledger: Ledger, pool: Pool): PoolStatus {
     ...(blocks.length === 0 ? {} : { blocks }),
     size: Number(size),
     free: Math.max(0, Number(size) - leased - offered - cooling - quarantined - reserved - held),
+    available: Number(availableIn(ledger, pool)),
     ...(reserved === 0 ? {} : { reserved }),
     leased,
     offered,

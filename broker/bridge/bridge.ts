@@ -137,7 +137,9 @@ export class Bridge {
     if (link !== undefined && link.peer === undefined) return "running";
     if (listed !== undefined || !isOfGuest(lease)) return listed;
     if (link !== undefined) return "running";
-    return this.table.departed().has(lease.mac) ? "gone" : "off";
+    const placement = this.table.placement(lease.mac);
+    const isGone = placement ? placement.departedAt !== undefined : lease.absence?.state === "gone";
+    return isGone ? "gone" : "off";
   }
 
   /** The MAC got an ACK for the address. */

@@ -70,6 +70,8 @@ export interface Guards extends Presence {
   receiveIpv6(handler: (frame: LoggedFrame) => void): void;
   /** Whether the rules that log requests are in force. */
   logsRequests(): boolean;
+  /** Whether the source check is in force. */
+  checksSources(): boolean;
   /** Whether frames with a false source are reported. */
   reportsSources(): boolean;
   /** Name of the port that has the MAC, last had it, or last refused it. */
@@ -215,7 +217,7 @@ export function createGuards(options: GuardsOptions): Guards {
       ports.sync();
     },
     isPresent: (mac) => bridge.isPresent(mac),
-    departed: () => (checksSources() ? table.departed() : []),
+    checksSources,
     block(pairs) {
       for (const { mac, ip } of pairs) ports.block(`${mac} . ${ip}`);
       ports.sync();

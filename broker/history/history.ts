@@ -83,9 +83,9 @@ export function openHistory(options: HistoryOptions): History {
   }
 
   function sample(): UseSample {
-    const { size, free, cooling, offered } = poolView(ledger, pool);
+    const { size, available, offered } = poolView(ledger, pool);
     // Offers come and go, so they count only when they take the last addresses.
-    const left = free + cooling === 0 ? 0 : free + cooling + offered;
+    const left = available === 0 ? 0 : available + offered;
     return { at: now(), used: Math.max(0, size - left), size };
   }
 

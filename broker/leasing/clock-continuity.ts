@@ -39,7 +39,12 @@ export async function continueTime(options: ClockContinuityOptions): Promise<voi
     const times =
       going.kind === "stepped"
         ? [...shiftTimes(ledger, going.by), mirrorWritten(ledger.meta("mirror"), going.by)]
-        : clampTimes(ledger, { now, renewal: leaseTime / 2, leaseTime });
+        : clampTimes(ledger, {
+            now,
+            renewal: leaseTime / 2,
+            leaseTime,
+            isReboot: before !== undefined,
+          });
     const memory = rememberClock({ bootId, offset: Math.round(clock.offset) });
     const outcome = { changed: times.length };
     return { changes: [...times, memory], routes: [], events: [], outcome };

@@ -22,7 +22,7 @@ import type { Leasing } from "./writer.ts";
 
 export interface ContainersOptions {
   readonly leasing: Leasing;
-  readonly vms?: Pick<Vms, "recordOf" | "reuseOne" | "canReuse">;
+  readonly vms?: Pick<Vms, "recordOf" | "makeRoom">;
   readonly gate: Gate;
   readonly routeStands: (ip: Ip) => Promise<boolean>;
   readonly holders?: HolderSearch | undefined;
@@ -59,11 +59,7 @@ export function createContainers(options: ContainersOptions) {
         );
       holders?.catchUp();
       let outcome = await add();
-      while (
-        outcome.kind === "refused" &&
-        outcome.error.code === "pool-exhausted" &&
-        (await vms?.reuseOne(request.pool)) === true
-      )
+      while (outcome.kind === "refused" && (await vms?.makeRoom(request.pool, outcome.error)))
         outcome = await add();
       // The process may have stood still meanwhile. The runtime sends a DEL for what failed.
       refuseWhenClosed(
@@ -84,7 +80,6 @@ export function createContainers(options: ContainersOptions) {
       leasing.submit("GC", (state, moment) => decideCollect(state, request, moment)),
     check: (owner: ContainerOwner): readonly Lease[] => ledger.heldByContainer(owner),
     routeStands,
-    available: (pool: Pool): bigint =>
-      availableIn(ledger, pool) || (vms?.canReuse(pool) === true ? 1n : 0n),
+    available: (pool: Pool): bigint => availableIn(ledger, pool),
   };
 }

@@ -1,11 +1,18 @@
 // Serves a VM's DHCP request: finds its sender, asks core/decide/vm.ts, and submits the decision to the writer.
 
-import type { Mac } from "#core/address/address.ts";
+import type { Ip, Mac } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
 import { DeclineCounts } from "#core/bridge/decline-counts.ts";
+import { AddressRefused } from "#core/decide/attach-refusals.ts";
 import { type GivenUp, decideDhcpDecline, decideDhcpRelease } from "#core/decide/give-up.ts";
 import { applicantOf, awaitsNamedVm, isKnownMac } from "#core/decide/guest-address.ts";
-import { type Reuse, decideReuse, reuseInPool, reuseReserved } from "#core/decide/reuse.ts";
+import {
+  type Reuse,
+  decideReuse,
+  reuseAddress,
+  reuseInPool,
+  reuseReserved,
+} from "#core/decide/reuse.ts";
 import { type Sender, admit, takesAddress } from "#core/decide/sender.ts";
 import { decideLearnMac } from "#core/decide/vm-leases.ts";
 import {
@@ -17,7 +24,7 @@ import {
   decideOffer,
   nameOfRequest,
 } from "#core/decide/vm.ts";
-import { asError } from "#core/errors.ts";
+import { type BrokerError, asError } from "#core/errors.ts";
 import type { BusinessEvent } from "#core/events.ts";
 import type { CocoonVm } from "#core/ledger/lease.ts";
 import { isProbePort } from "#core/ledger/probe.ts";
@@ -161,13 +168,16 @@ export class Vms implements VmLeasing {
     return cocoon.waitFor(vm).then(() => cocoon.find(vm));
   }
 
-  canReuse(pool: Pool): boolean {
-    return reuseInPool(this.#options.leasing.ledger, pool, this.#options.guards) !== undefined;
+  /** Ends a gone VM's lease for a request that was refused because of it. Returns whether the caller should try again. */
+  async makeRoom(pool: Pool, refusal: BrokerError): Promise<boolean> {
+    if (refusal instanceof AddressRefused) return this.reuseOne(pool, refusal.ip);
+    return refusal.code === "pool-exhausted" && this.reuseOne(pool);
   }
 
-  /** Frees one address of a full pool. Returns whether the caller should try again. */
-  async reuseOne(pool: Pool): Promise<boolean> {
-    const reuse = reuseInPool(this.#options.leasing.ledger, pool, this.#options.guards);
+  /** Frees `ip`, or else one address of a full pool, if its VM is gone. Returns whether the caller should try again. */
+  async reuseOne(pool: Pool, ip?: Ip): Promise<boolean> {
+    const { ledger } = this.#options.leasing;
+    const reuse = ip === undefined ? reuseInPool(ledger, pool) : reuseAddress(ledger, pool, ip);
     return reuse !== undefined && this.#reuse(reuse);
   }
 

@@ -126,6 +126,12 @@ export function createServices(options: ServicesOptions): Services {
     now,
     trouble: (error) => trouble({ kind: "guest-mac-check" }, error),
   });
+  ledger.ports = {
+    canBlock: () => guards.checksSources(),
+    isPresent: (mac) => bridge.isPresent(mac),
+    placement: (mac) => bridge.table.placement(mac),
+    departed: () => bridge.table.departed(),
+  };
   const staleFlows = new StaleFlows({
     ledger,
     pool,

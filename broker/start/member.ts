@@ -8,6 +8,7 @@ import { isCloud } from "#core/platforms.ts";
 import { API_VERSION, type ClusterStatus } from "#api/contract.ts";
 import type { Problem } from "#api/problems.ts";
 import { asError, inWords } from "#core/errors.ts";
+import { availableIn } from "#core/decide/capacity.ts";
 import { countCooling, countQuarantined } from "#core/ledger/handed-over.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { SECOND } from "#core/time.ts";
@@ -228,10 +229,11 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
 }
 
 /** As `status` counts on the node, but for offers. */
-const usageOf = (ledger: Ledger, pool: Pool): Pick<NodeRecord, "size" | "used"> => ({
+const usageOf = (ledger: Ledger, pool: Pool): Pick<NodeRecord, "size" | "used" | "available"> => ({
   size: Number(pool.sets.reduce((sum, set) => sum + poolSize(set), 0n)),
   used:
     ledger.count(pool.name, "leased") + countCooling(ledger, pool) + countQuarantined(ledger, pool),
+  available: Number(availableIn(ledger, pool)),
 });
 
 /** An address that is leaving stays listed for a moment after the pool has let it go. */

@@ -66,10 +66,8 @@ export function gaugesOf(
   { dhcp, cluster }: Reporting,
 ): Observed {
   const { ledger } = services;
-  const { name, free, offered, leased, cooling, quarantined, reserved, blocks } = poolView(
-    ledger,
-    pool,
-  );
+  const { name, free, offered, leased, cooling, quarantined, reserved, available, blocks } =
+    poolView(ledger, pool);
   const states = { free, offered, leased, cooling, quarantined };
   let activeGuestLeases = 0;
   for (const { state, owner } of ledger.leases())
@@ -77,7 +75,9 @@ export function gaugesOf(
   return {
     since: since + clock.ahead(),
     isGrowing: provisioningOf(served.recorded)?.growing === true,
-    pools: [{ pool: name, states: { ...states, ...(reserved !== undefined && { reserved }) } }],
+    pools: [
+      { pool: name, available, states: { ...states, ...(reserved !== undefined && { reserved }) } },
+    ],
     blocks: 1 + (blocks?.length ?? 0),
     activeGuestLeases,
     dhcpReceived: dhcp.server.counters.received,

@@ -3,6 +3,7 @@
 import { isCloud } from "#core/platforms.ts";
 import { createCocoonController } from "#broker/cocoon/controller.ts";
 import type { Keeper } from "#broker/keeper.ts";
+import { createAbsences } from "#broker/leasing/absences.ts";
 import { createClockWatch } from "#broker/leasing/clock-watch.ts";
 import { createLeaseExtender } from "#broker/leasing/lease-extender.ts";
 import { createSweeper } from "#broker/leasing/sweeper.ts";
@@ -80,6 +81,7 @@ export async function setUp(host: Host): Promise<ReadyNode> {
     network.holders,
     ...dhcp.tasks,
     sweepLeases(host),
+    recordAbsences(host),
     createClockWatch({ clock, mirroring, log: host.telemetry.log }),
     ...repair.tasks,
     followCocoon(host),
@@ -141,6 +143,16 @@ function sweepLeases({ services, kernel, served }: Host): Task {
       }),
   });
 }
+
+const recordAbsences = ({ services, kernel, served }: Host): Task =>
+  createAbsences({
+    leasing: services.leasing,
+    ports: services.guards.ports,
+    kernel,
+    gatewayOf: (ip) => gatewayOf(served.recorded, ip),
+    allowsRelay: () => served.config.dhcpAllowRelay,
+    trouble: (error) => services.trouble({ kind: "absences" }, error),
+  });
 
 const keepConflists = (host: Host, { mtu }: Network): Keeper =>
   createConflists({

@@ -1,6 +1,7 @@
 // Ledger records as rows: parts in fixed places, which are shorter than named ones and quicker to read.
 
 import type { Ip, Mac } from "#core/address/address.ts";
+import { ABSENCE_STATES, type Absence } from "#core/ledger/absence.ts";
 import type {
   Attachment,
   CocoonVm,
@@ -79,7 +80,7 @@ function readOwnerKey(value: unknown): OwnerKey {
 }
 
 function leaseRow(lease: Lease): readonly unknown[] {
-  const { owner, attachment, guest, cocoon, adopted, dhcp6 } = lease;
+  const { owner, attachment, guest, cocoon, adopted, dhcp6, absence } = lease;
   const row: unknown[] = [
     lease.ip,
     lease.pool,
@@ -101,6 +102,8 @@ function leaseRow(lease: Lease): readonly unknown[] {
     cocoon && [cocoon.id, cocoon.name, cocoon.nic],
     adopted,
     dhcp6 && [dhcp6.duration, dhcp6.isAlone],
+    absence && [absence.state, absence.since],
+    lease.endsWithPort,
   ];
   row.push(...further.slice(0, further.findLastIndex((part) => part !== undefined) + 1));
   return row;
@@ -151,6 +154,8 @@ interface Parts {
   cocoon?: CocoonVm;
   adopted?: true;
   dhcp6?: Dhcp6Grant;
+  absence?: Absence;
+  endsWithPort?: true;
 }
 
 /** Texts that most leases have in common, each in memory once instead of in each of tens of thousands of leases. */
@@ -190,6 +195,8 @@ function readLease(row: readonly unknown[]): Lease {
   if ((row[15] ?? null) !== null) lease.cocoon = readVm(parts(row[15]));
   if ((row[16] ?? null) !== null) lease.adopted = oneOf(row[16], [true] as const);
   if ((row[17] ?? null) !== null) lease.dhcp6 = readGrant(parts(row[17]));
+  if ((row[18] ?? null) !== null) lease.absence = readAbsence(parts(row[18]));
+  if ((row[19] ?? null) !== null) lease.endsWithPort = oneOf(row[19], [true] as const);
   return isLease(lease) ? lease : refuse();
 }
 
@@ -264,6 +271,11 @@ const readVm = ([id, name, nic]: readonly unknown[]): CocoonVm => ({
 const readGrant = ([duration, isAlone]: readonly unknown[]): Dhcp6Grant => ({
   duration: number(duration),
   isAlone: oneOf(isAlone, [true, false]),
+});
+
+const readAbsence = ([state, since]: readonly unknown[]): Absence => ({
+  state: oneOf(state, ABSENCE_STATES),
+  since: number(since),
 });
 
 function parts(value: unknown): readonly unknown[] {

@@ -21,7 +21,7 @@ export const LEVELS: Readonly<Record<BusinessEvent["event"], LogLevel>> = {
   "reclaim.failed": "warn",
   "reclaim.suspended": "error",
   "reclaim.resumed": "info",
-  "cooling.shortened": "warn",
+  "cooling.shortened": "info",
   "cooling.requested": "info",
   "pool.exhausted": "warn",
   "reservation.added": "info",

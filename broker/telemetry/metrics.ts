@@ -15,6 +15,7 @@ export interface Observed {
   /** Addresses of each pool by state; the node's pool is named `node`. */
   readonly pools: readonly {
     readonly pool: string;
+    readonly available: number;
     readonly states: Readonly<
       Record<"free" | "offered" | "leased" | "cooling" | "quarantined", number>
     >;
@@ -235,6 +236,16 @@ function registerGauges(registry: Registry, observe: () => Observed): void {
       for (const { pool, states } of source().pools)
         for (const [state, amount] of Object.entries(states))
           addresses.set({ pool, state }, amount);
+    },
+  });
+  const available = new Gauge({
+    name: "cocoon_net_addresses_available",
+    help: "Addresses that a new pod or VM can get: free, cooling, or leased to a VM that is gone.",
+    labelNames: ["pool"],
+    registers,
+    collect() {
+      available.reset();
+      for (const one of source().pools) available.set({ pool: one.pool }, one.available);
     },
   });
   const warnings = new Gauge({

@@ -16,7 +16,7 @@ const MAX_LAG = 300;
 
 export interface ProblemSources {
   readonly health: Pick<Health, "unfit" | "isReplaced" | "reports" | "warned">;
-  readonly pool: PoolStatus;
+  readonly pool: PoolStatus & { readonly available: number };
   readonly forecast: Forecast;
   /** The command that enlarges the pool. */
   readonly enlarge: Remedy;
@@ -65,9 +65,9 @@ export function listProblems(sources: ProblemSources): Problem[] {
   for (const why of sources.changed) add("pool.json", problemOf(poolFileKey(why), { why }));
   if (sources.history !== undefined) add("history", sources.history);
   const rank = ({ severity }: Problem): number => (severity === "problem" ? 0 : 1);
-  // This cause is gone as soon as the pool has a free address.
+  // This cause is gone as soon as the pool has an available address.
   const refused = sources.refused.filter(
-    ({ why }) => why !== PROBLEMS["client-refused/node-pool"].why || sources.pool.free === 0,
+    ({ why }) => why !== PROBLEMS["client-refused/node-pool"].why || sources.pool.available === 0,
   );
   return [...problems, ...refused].map(forThisHost).sort((one, other) => rank(one) - rank(other));
 }
@@ -94,7 +94,7 @@ function poolProblems({
   enlarge,
 }: ProblemSources): readonly Problem[] {
   if (isGrowing && !health.warned().includes("growth")) return [];
-  const left = pool.free + pool.cooling;
+  const left = pool.available;
   const states = (["leased", "offered", "reserved", "quarantined"] as const)
     .filter((state) => (pool[state] ?? 0) > 0)
     .map((state) => `${pool[state]} ${state}`);

@@ -83,7 +83,7 @@ export function nodeView(source: NodeSource): (query: Query) => Promise<View> {
     const twins = source.twins?.();
     const sought = parseIp(withoutLength(asked.find));
     const query = twins && sought ? { ...asked, find: leaseAddress(twins, sought) } : asked;
-    const { size, leased, free } = poolView(ledger, pool);
+    const { size, leased, free, available } = poolView(ledger, pool);
     const mapped = await maps(JSON.stringify([query.at ?? commits, size, query]), () =>
       mapOf(query),
     );
@@ -97,7 +97,7 @@ export function nodeView(source: NodeSource): (query: Query) => Promise<View> {
       addresses: withTwins(twins, mapped.addresses),
       title: source.name,
       now: clock.now() + clock.ahead(),
-      summary: `${leased} of ${size} addresses leased, ${free} free; ${forecast.text}.`,
+      summary: `${leased} of ${size} addresses leased, ${free} free, ${available} available; ${forecast.text}.`,
       enlarge: forecast.fullAt === undefined ? undefined : source.enlarge(),
       problems: await source.problems(),
       earlier: await pastLeases(subject && JSON.stringify([subject, present]), () =>

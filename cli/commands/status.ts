@@ -134,8 +134,9 @@ function forPeople(status: StatusAnswer, now: number): string {
   return `${pairs}\n${poolTable(status.pools)}`;
 }
 
-function useInWords({ free, cooling, size, reserved = 0 }: PoolStatus, { text }: Forecast): string {
-  return `${free + cooling} of ${size} left${reserved > 0 ? `, ${reserved} reserved` : ""}; ${text}`;
+function useInWords(pool: PoolStatus, { text }: Forecast): string {
+  const { free, cooling, available = free + cooling, size, reserved = 0 } = pool;
+  return `${available} of ${size} left${reserved > 0 ? `, ${reserved} reserved` : ""}; ${text}`;
 }
 
 function setupInWords({ setup }: StatusAnswer): string {

@@ -11,7 +11,7 @@ export interface FurtherBlock {
 }
 
 export interface PoolUse {
-  /** Addresses of all blocks that can be given away at once: resting ones cannot. */
+  /** The available addresses of all blocks. */
   readonly free: number;
   /** In the order in which they are used up. */
   readonly blocks: readonly FurtherBlock[];

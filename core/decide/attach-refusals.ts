@@ -44,10 +44,20 @@ export function excluded(ranges: RangeSet, ip: Ip): BrokerError {
   });
 }
 
+/** The refusal of a request that names its address. The caller can try again if that address is a gone VM's. */
+export class AddressRefused extends BrokerError {
+  readonly ip: Ip;
+
+  constructor(ip: Ip, message: string, options: { hint: string; details?: string }) {
+    super("address-unavailable", message, options);
+    this.ip = ip;
+  }
+}
+
 /** A requested address that somebody has. */
 export const inUse = (ranges: RangeSet, ip: Ip, lease: Lease | undefined) =>
-  new BrokerError(
-    "address-unavailable",
+  new AddressRefused(
+    ip,
     `requested IP address ${ip} is not available in range set ${describeSet(ranges)}`,
     {
       details: `${ip} is ${lease?.state ?? "offered"}: ${lesseeInWords({ ip, owner: lease?.owner })}`,

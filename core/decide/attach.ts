@@ -12,6 +12,7 @@ import {
   staleCall,
   withheld,
 } from "./attach-refusals.ts";
+import { hasAvailable, hasSpare } from "./capacity.ts";
 import { type Choice, chooseAddress, cursorName } from "./choose-address.ts";
 import { coolingEnded } from "./cooling-ended.ts";
 import { type Decision, unchanged } from "./effects.ts";
@@ -165,8 +166,9 @@ function allocate(
     if (choice instanceof BrokerError) {
       const { podNamespace = "default", podName } = request.attachment;
       const name = podName === undefined ? request.cocoon?.name : `${podNamespace}/${podName}`;
+      // While an address is available, the caller ends a gone VM's lease and asks again.
       const events =
-        choice.code === "pool-exhausted"
+        choice.code === "pool-exhausted" && !hasAvailable(ledger, request.pool)
           ? [{ event: "pool.exhausted", pool: request.pool.name, ...(name && { name }) } as const]
           : [];
       return unchanged({ kind: "refused", error: choice }, events);
@@ -231,7 +233,9 @@ function chooseFor(
   // The last one released comes first, so that a name with several addresses does not alternate between them.
   const kept = request.sticky === undefined ? [] : ledger.stickyFor(request.sticky).toReversed();
   const choice = chooseAddress(ledger, request.pool, set, [...held, ...kept]);
-  if (isProbeContainer(request.owner) && choice?.shortened !== false) return noneFreeForProbe();
+  const isProbe = isProbeContainer(request.owner);
+  if (isProbe && choice?.shortened !== false && !hasSpare(ledger, request.pool))
+    return noneFreeForProbe();
   return choice ?? exhausted(ledger, request.pool, request.pool.sets[set] ?? []);
 }
 

@@ -4,8 +4,9 @@ import { type Ip, familyBits } from "#core/address/address.ts";
 import { formatPrefix, prefixAddress } from "#core/address/prefix.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import type { Lease } from "#core/ledger/lease.ts";
-import { NODE_POOL, isAllocatable, nextFree, placeOfFamily } from "#core/space/pool.ts";
+import { NODE_POOL, nextFree, placeOfFamily } from "#core/space/pool.ts";
 import type { Pool, RangeSet } from "#core/address/range.ts";
+import { coolingIn, isOpen, reusableIn } from "./capacity.ts";
 
 export interface Choice {
   readonly ip: Ip;
@@ -43,7 +44,7 @@ export function chooseAddress(
   return oldest === undefined ? undefined : { ip: oldest.ip, shortened: true };
 }
 
-/** The IPv4 addresses that are allocated next, at most `limit`: free ones, then cooling ones. */
+/** The IPv4 addresses that are allocated next, at most `limit`: free ones, cooling ones, then those of gone VMs. */
 export function nextAddresses(ledger: Ledger, pool: Pool, limit: number): readonly Ip[] {
   const set = placeOfFamily(pool, 4);
   const ranges: RangeSet = pool.sets[set] ?? [];
@@ -57,15 +58,10 @@ export function nextAddresses(ledger: Ledger, pool: Pool, limit: number): readon
       next.add(after);
     }
   }
-  const cooling = Iterator.from(ledger.cooling()).filter(({ ip }) => isOpen(ledger, ranges, ip));
-  return [...next, ...cooling.take(limit - next.size).map(({ ip }) => ip)];
+  for (const leases of [coolingIn(ledger, ranges), reusableIn(ledger, ranges)])
+    for (const { ip } of leases.take(limit - next.size)) next.add(ip);
+  return [...next];
 }
-
-const isOpen = (ledger: Ledger, ranges: RangeSet, ip: Ip): boolean =>
-  isAllocatable(ranges, ip) &&
-  !ledger.isWithheld(ip) &&
-  ledger.offer(ip) === undefined &&
-  ledger.reservations.at(ip) === undefined;
 
 /** A node uses up one block after the other, so that the last ones can be given back as a whole. */
 function blocksOf(ranges: RangeSet): readonly RangeSet[] {
@@ -82,11 +78,10 @@ function blocksOf(ranges: RangeSet): readonly RangeSet[] {
 /** Sets never change, and every ADD asks. */
 const blocksOfSet = new WeakMap<RangeSet, readonly RangeSet[]>();
 
-/** The address that has cooled longest, whichever pool's it was (confs are renamed); those kept for a sticky name only when there is no other. */
+/** The address that has cooled longest; those kept for a sticky name only when there is no other. */
 function oldestCooling(ledger: Ledger, ranges: RangeSet): Lease | undefined {
   let sticky: Lease | undefined;
-  for (const lease of ledger.cooling()) {
-    if (!isOpen(ledger, ranges, lease.ip) || ledger.holders.has(lease.ip)) continue;
+  for (const lease of coolingIn(ledger, ranges)) {
     if (lease.sticky === undefined) return lease;
     sticky ??= lease;
   }

@@ -3,8 +3,8 @@
 import type { Change, LedgerRecord } from "#core/ledger/record.ts";
 import { metaKey, putLease } from "#core/ledger/record.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
-import type { Lease, Tombstone } from "#core/ledger/lease.ts";
-import { isStatic } from "#core/ledger/static-lease.ts";
+import { type Lease, type Tombstone, isOfGuest } from "#core/ledger/lease.ts";
+import { isFloating, isStatic } from "#core/ledger/static-lease.ts";
 import { COOLING_TIME, QUARANTINE_TIME, STICKY_TIME, TOMBSTONE_TIME } from "#core/limits.ts";
 import { DAY, type Millis, SECOND } from "#core/time.ts";
 
@@ -62,12 +62,26 @@ export function continueClock(before: ClockMemory | undefined, now: ClockMemory)
 /** All times moved by `by`. */
 export function shiftTimes(ledger: Ledger, by: Millis): readonly Change[] {
   return timed(ledger, {
-    lease: (lease) =>
-      lease.until === undefined
-        ? { ...lease, since: lease.since + by }
-        : { ...lease, since: lease.since + by, until: lease.until + by },
+    lease(lease) {
+      const { absence } = lease;
+      const begun = {
+        since: lease.since + by,
+        ...(absence && { absence: { ...absence, since: absence.since + by } }),
+      };
+      return lease.until === undefined
+        ? { ...lease, ...begun }
+        : { ...lease, ...begun, until: lease.until + by };
+    },
     tombstone: (tombstone) => ({ ...tombstone, until: tombstone.until + by }),
   });
+}
+
+interface Clamp {
+  readonly now: Millis;
+  readonly renewal: Millis;
+  readonly leaseTime: Millis;
+  /** The ledger is known to be of an earlier boot. */
+  readonly isReboot?: boolean;
 }
 
 /**
@@ -78,17 +92,36 @@ export function shiftTimes(ledger: Ledger, by: Millis): readonly Change[] {
  */
 export function clampTimes(
   ledger: Ledger,
-  { now, renewal, leaseTime }: { now: Millis; renewal: Millis; leaseTime: Millis },
+  { now, renewal, leaseTime, isReboot = false }: Clamp,
 ): readonly Change[] {
   let early = 0;
+  let absentEarly = 0;
+  for (const { absence } of ledger.leases())
+    if (absence?.state === "gone") absentEarly = Math.max(absentEarly, absence.since + 1 - now);
   for (const { since } of ledger.cooling()) early = Math.max(early, since + 1 - now);
   return timed(ledger, {
-    lease: (lease) => clampLease(lease, early, { now, renewal, leaseTime }),
+    lease: (lease) =>
+      clampAbsence(
+        clampLease(lease, early, { now, renewal, leaseTime }),
+        absentEarly,
+        now,
+        isReboot,
+      ),
     tombstone: (tombstone) => ({
       ...tombstone,
       until: Math.min(tombstone.until, now + TOMBSTONE_TIME),
     }),
   });
+}
+
+/** Each reboot gives the VMs that were not gone the whole time to return. Gone VMs keep their order, as cooling addresses do. */
+function clampAbsence(lease: Lease, early: Millis, now: Millis, isReboot: boolean): Lease {
+  const { absence } = lease;
+  if (!isOfGuest(lease) || isFloating(lease) || (absence === undefined && !isReboot)) return lease;
+  if (absence === undefined || absence.state === "awaited")
+    return { ...lease, absence: { state: "awaited", since: now } };
+  const since = absence.state === "gone" ? absence.since - early : Math.min(absence.since, now);
+  return since === absence.since ? lease : { ...lease, absence: { ...absence, since } };
 }
 
 function clampLease(
@@ -129,12 +162,13 @@ function timed(
 ): readonly Change[] {
   const changes: Change[] = [];
   const isChanged = (lease: Lease, next: Lease): boolean =>
-    next.since !== lease.since || next.until !== lease.until;
+    next.since !== lease.since || next.until !== lease.until || next.absence !== lease.absence;
   for (const lease of ledger.leases()) {
     const moved = become.lease(lease);
     // A static or floating address has no end that a clock could move.
     const isEndless = isStatic(lease) && ledger.reservations.at(lease.ip) !== undefined;
-    const next = isEndless ? { ...lease, since: moved.since } : moved;
+    const next =
+      isEndless && isOfGuest(lease) && isOfGuest(moved) ? { ...moved, until: lease.until } : moved;
     if (lease.state !== "cooling" && isChanged(lease, next)) changes.push(putLease(next));
   }
   // One that is put anew stands behind all others: to keep their order, all are put anew, or none.

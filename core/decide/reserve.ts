@@ -22,7 +22,7 @@ import { WAS_FLOATING, isFloating, isStatic, lesseeInWords } from "#core/ledger/
 import { userOf, vmNameOf } from "#core/ledger/vm.ts";
 import { isOfPool, placeOfFamily } from "#core/space/pool.ts";
 import { DAY, type DecisionTime, type Millis } from "#core/time.ts";
-import { exhausted } from "./attach-refusals.ts";
+import { AddressRefused, exhausted } from "./attach-refusals.ts";
 import { chooseAddress } from "./choose-address.ts";
 import { Draft } from "./decision-draft.ts";
 import { type Decision, unchanged } from "./effects.ts";
@@ -238,7 +238,7 @@ export function occupantOf(ledger: Ledger, ip: Ip, own: readonly Mac[]): string 
 }
 
 export const cannotReserve = (ip: Ip, reason: string): BrokerError =>
-  new BrokerError("address-unavailable", `${ip} cannot be reserved: it is ${reason}`, {
+  new AddressRefused(ip, `${ip} cannot be reserved: it is ${reason}`, {
     hint: `leave the address out to get a free one, or see cocoon-net why ${ip}`,
   });
 

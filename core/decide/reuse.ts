@@ -1,12 +1,12 @@
 // Ends a DHCP lease before its time, when another holder needs the address and the old holder can be blocked.
 
-import type { Mac } from "#core/address/address.ts";
+import { type Ip, type Mac } from "#core/address/address.ts";
 import type { Pool, RangeSet } from "#core/address/range.ts";
 import { type GuestLease, isOfGuest } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { vmNameOf } from "#core/ledger/vm.ts";
-import { isAllocatable } from "#core/space/pool.ts";
 import type { DecisionTime } from "#core/time.ts";
+import { hasSpare, isReusable, reusableIn } from "./capacity.ts";
 import { chooseAddress } from "./choose-address.ts";
 import { Draft } from "./decision-draft.ts";
 import { type Decision, unchanged } from "./effects.ts";
@@ -16,19 +16,30 @@ import { type Applicant, reservationFor } from "./reserve.ts";
 export interface Presence {
   /** Whether the MAC is on a port with carrier. */
   isPresent(mac: Mac): boolean;
-  /** MACs whose port vanished or changed VM in this boot, longest gone first. Empty while sources are not checked. */
-  departed(): Iterable<Mac>;
+}
+
+/** A gone VM's lease of these ranges: the one of `ip`, or else the first in order. */
+interface PoolReuse {
+  readonly ranges: RangeSet;
+  readonly ip?: Ip;
 }
 
 /** Says which lease may end. The lease itself is chosen at the commit, because its VM may return until then. */
-export type Reuse = { readonly ranges: RangeSet } | { readonly applicant: Applicant };
+export type Reuse = PoolReuse | { readonly applicant: Applicant };
 
 /** Undefined while the pool has a free or cooling address, and if no lease may end. */
-export function reuseInPool(ledger: Ledger, pool: Pool, vms: Presence): Reuse | undefined {
+export function reuseInPool(ledger: Ledger, pool: Pool): Reuse | undefined {
   const full = pool.sets.filter((_, set) => chooseAddress(ledger, pool, set, []) === undefined);
   const ranges = full.length === 1 ? full[0] : undefined;
-  return ranges && longestGone(ledger, ranges, vms) && { ranges };
+  // A probe is about to free its address. The last leases of a pool do not end for that.
+  if (ranges === undefined || (ledger.countProbes() > 0 && !hasSpare(ledger, pool)))
+    return undefined;
+  return goneHolder(ledger, { ranges }) && { ranges };
 }
+
+/** For a request that names its address. Undefined unless that address is leased and available. */
+export const reuseAddress = (ledger: Ledger, pool: Pool, ip: Ip): Reuse | undefined =>
+  pool.sets.map((ranges) => ({ ranges, ip })).find((reuse) => goneHolder(ledger, reuse));
 
 /** A VM that wakes without a release still holds its reserved address under its earlier MAC. */
 export const reuseReserved = (
@@ -45,13 +56,12 @@ export function decideReuse(
   { now }: DecisionTime,
 ): Decision<boolean> {
   const chosen =
-    "ranges" in reuse
-      ? longestGone(ledger, reuse.ranges, vms)
-      : predecessorOf(ledger, reuse.applicant, vms);
+    "ranges" in reuse ? goneHolder(ledger, reuse) : predecessorOf(ledger, reuse.applicant, vms);
   if (chosen === undefined) return unchanged(false);
   const draft = new Draft(ledger);
-  for (const lease of ledger.heldByGuest(chosen.mac)) draft.release(lease, now, "reused");
-  const pairs = [{ mac: chosen.mac, ip: chosen.ip }];
+  const ended = "ranges" in reuse ? [chosen] : ledger.heldByGuest(chosen.mac);
+  for (const lease of ended) draft.release(lease, now, "reused");
+  const pairs = ended.map(({ mac, ip }) => ({ mac, ip }));
   return { ...draft.decision(true), block: { pairs, otherwise: false } };
 }
 
@@ -68,16 +78,8 @@ function predecessorOf(
   return isSameVm && !vms.isPresent(lease.mac) ? lease : undefined;
 }
 
-function longestGone(ledger: Ledger, ranges: RangeSet, vms: Presence): GuestLease | undefined {
-  for (const mac of vms.departed())
-    for (const lease of ledger.heldByGuest(mac))
-      if (isReusable(ledger, lease) && isAllocatable(ranges, lease.ip)) return lease;
-  return undefined;
+function goneHolder(ledger: Ledger, { ranges, ip }: PoolReuse): GuestLease | undefined {
+  if (ip === undefined) return reusableIn(ledger, ranges).next().value;
+  const lease = ledger.lease(ip);
+  return lease !== undefined && isReusable(ledger, ranges, lease) ? lease : undefined;
 }
-
-/** No lease ends while a probe is about to free an address. */
-export const isReusable = (ledger: Ledger, { ip, cocoon }: GuestLease): boolean =>
-  cocoon === undefined &&
-  ledger.reservations.at(ip) === undefined &&
-  ledger.countProbes() === 0 &&
-  !ledger.isWithheld(ip);

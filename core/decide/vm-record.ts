@@ -7,11 +7,12 @@ import { type GuestLease, isOfGuest } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { putReservation, putVm, reservationKey, vmKey } from "#core/ledger/record.ts";
 import type { Reservation } from "#core/ledger/reservations.ts";
-import { isStatic } from "#core/ledger/static-lease.ts";
+import { isFloating, isStatic } from "#core/ledger/static-lease.ts";
 import { MAX_LIST, type VmRecord } from "#core/ledger/vm-records.ts";
 import { vmNameOf } from "#core/ledger/vm.ts";
 import { shellWord } from "#core/shell-word.ts";
 import type { DecisionTime } from "#core/time.ts";
+import { hasLostPort, isAbsent } from "./absence.ts";
 import { Draft } from "./decision-draft.ts";
 import { type Decision, unchanged } from "./effects.ts";
 import { type ReserveRequest, decideReserve, endReservation } from "./reserve.ts";
@@ -110,7 +111,10 @@ export function decideReserveNamed(
   return { ...reserved, changes: [...named.changes, ...reserved.changes] };
 }
 
-/** Removes the record, its reservations and its share of floating addresses. Returns whether there was any of these. */
+/**
+ * Removes the record, its reservations and its share of floating addresses. Returns whether there was any of these.
+ * A static lease ends with the VM's port.
+ */
 export function decideRemoveVm(
   ledger: Ledger,
   name: string,
@@ -122,6 +126,12 @@ export function decideRemoveVm(
   const own = reservationsOfVm(ledger, name);
   for (const reservation of own) endReservation(ledger, draft, reservation, now);
   for (const mac of vm?.macs ?? []) unlabel(ledger, draft, mac, name);
+  for (const { ip } of own) {
+    const lease = ledger.lease(ip);
+    if (lease === undefined || !isOfGuest(lease) || !isStatic(lease) || isFloating(lease)) continue;
+    if (hasLostPort(ledger, lease)) draft.release(lease, now, "vm-deleted");
+    else draft.put({ ...drafted(draft, lease), endsWithPort: true });
+  }
   for (const floating of ledger.reservations.floatingOf(name)) {
     const members = floating.members?.filter((member) => member !== name) ?? [];
     if (members.length === 0) endReservation(ledger, draft, floating, now);
@@ -132,7 +142,7 @@ export function decideRemoveVm(
 
 /**
  * For a VM that was shut down: ends its DHCP leases, and removes a record that holds only its name and MACs. A static
- * address stays leased. Returns the released addresses.
+ * lease ends with the VM's port. Returns the released addresses.
  */
 export function decideReleaseVm(
   ledger: Ledger,
@@ -141,7 +151,11 @@ export function decideReleaseVm(
   macs = macsOfVm(ledger, name),
 ): Decision<readonly Ip[]> {
   const draft = new Draft(ledger);
-  const leases = macs.flatMap((mac) => ledger.heldByGuest(mac)).filter((lease) => !isStatic(lease));
+  const held = macs.flatMap((mac) => ledger.heldByGuest(mac));
+  const stays = (lease: GuestLease): boolean => isStatic(lease) && !isAbsent(ledger, lease);
+  const leases = held.filter((lease) => !stays(lease));
+  for (const lease of held.filter(stays))
+    if (lease.endsWithPort !== true) draft.put({ ...lease, endsWithPort: true });
   for (const lease of leases) draft.release(lease, now, "vm-deleted");
   const kept = reservationsOfVm(ledger, name).length + ledger.reservations.floatingOf(name).length;
   if (kept === 0 && ledger.vms.get(name)?.sources.length === 0)

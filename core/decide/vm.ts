@@ -1,6 +1,7 @@
 // DHCP's questions to the ledger (RFC 2131 4.3): which address is offered, and whether one may be bound to a MAC.
 
 import { type Family, type Ip, type Mac, ipFamily } from "#core/address/address.ts";
+import { hasAvailable, hasSpare } from "./capacity.ts";
 import { chooseAddress, cursorName } from "./choose-address.ts";
 import { type Decision, unchanged } from "./effects.ts";
 import type { ReleaseReason } from "#core/events.ts";
@@ -39,7 +40,7 @@ export type OfferOutcome =
   | { readonly kind: "exhausted" }
   /** The addresses that are left are kept for the first MAC of each port. */
   | { readonly kind: "limited" }
-  /** A probe takes only a free address. It must not make the node grow or end a lease early. */
+  /** A probe takes nothing but free addresses from the last tenth of the pool. It must not make the node grow. */
   | { readonly kind: "closed" };
 
 export interface OfferRequest extends Sender {
@@ -56,7 +57,7 @@ export function decideOffer(
   node: { readonly isClosed: boolean; readonly vms: Presence | undefined },
   { now }: DecisionTime,
 ): Decision<OfferOutcome | { readonly kind: "reuse"; readonly reuse: Reuse }> {
-  const { mac, requested, additional } = request;
+  const { mac, requested } = request;
   if (node.isClosed && addressOfGuest(ledger, pool, mac) === undefined)
     return unchanged({ kind: "closed" });
   const vms = node.isClosed ? undefined : node.vms;
@@ -66,7 +67,7 @@ export function decideOffer(
   if (outcome.kind === "offer" && outcome.shortened)
     return unchanged(outcome, [{ event: "cooling.shortened", ip: outcome.ip, pool: pool.name }]);
   if (outcome.kind !== "exhausted") return unchanged(outcome);
-  const reuse = additional === true ? undefined : vms && reuseInPool(ledger, pool, vms);
+  const reuse = vms && reuseInPool(ledger, pool);
   if (reuse !== undefined) return unchanged({ kind: "reuse", reuse });
   const name = nameOfRequest(request);
   return unchanged(outcome, [{ event: "pool.exhausted", pool: pool.name, mac, ...name }]);
@@ -95,10 +96,13 @@ export function offerAddress(
   const own = reserved ?? used ?? preferred(ledger, pool, mac, requested);
   const choice =
     own === undefined ? chooseAddress(ledger, pool, place, []) : { ip: own, shortened: false };
-  if (probe === true && choice?.shortened !== false) return { kind: "closed" };
-  if (choice === undefined) return { kind: "exhausted" };
-  if (additional === true && (choice.shortened || isOfLastTenth(ledger, pool, choice.ip)))
-    return { kind: "limited" };
+  if (probe === true && choice?.shortened !== false && !hasSpare(ledger, pool))
+    return { kind: "closed" };
+  if (choice === undefined) {
+    const isLimited = additional === true && hasAvailable(ledger, pool) && !hasSpare(ledger, pool);
+    return { kind: isLimited ? "limited" : "exhausted" };
+  }
+  if (additional === true && isOfLastTenth(ledger, pool, choice.ip)) return { kind: "limited" };
   const until = now + (probe === true ? PROBE_GRACE : holdTime(ledger, pool));
   ledger.offerTo(
     { ip: choice.ip, pool: pool.name, mac, since: now, until, ...(probe && { probe }) },
@@ -271,7 +275,8 @@ export function addressOfGuest(ledger: Ledger, pool: Pool, mac: Mac): Ip | undef
 
 /** Holds are short when the pool is more than four fifths taken, so that they cannot starve it. */
 function holdTime(ledger: Ledger, pool: Pool): Millis {
-  const taken = ledger.count(pool.name, "leased") + ledger.count(pool.name, "offered") + 1;
+  const gone = ledger.ports.canBlock() ? ledger.countAbsent("gone") : 0;
+  const taken = ledger.count(pool.name, "leased") - gone + ledger.count(pool.name, "offered") + 1;
   return BigInt(taken) * 5n > sizeFor(pool, 4) * 4n ? OFFER_HOLD_SCARCE : OFFER_HOLD;
 }
 

@@ -45,6 +45,11 @@ export class LeaseGroups<Key, One extends Lease = Lease> {
     return group instanceof Map ? [...group.values()] : [group];
   }
 
+  count(key: Key): number {
+    const group = this.#groups.get(key);
+    return group instanceof Map ? group.size : Number(group !== undefined);
+  }
+
   keys(): IterableIterator<Key> {
     return this.#groups.keys();
   }

@@ -1,6 +1,7 @@
 // Leases by address, holder, MAC, sticky name and state, kept together so that they cannot disagree.
 
 import type { Ip, Mac } from "#core/address/address.ts";
+import type { Absence } from "./absence.ts";
 import {
   type ContainerLease,
   type ContainerOwner,
@@ -13,6 +14,9 @@ import {
 import { LeaseGroups } from "./lease-groups.ts";
 import { isFloating } from "./static-lease.ts";
 import { vmNameOf } from "./vm.ts";
+
+const byAbsence = (one: GuestLease, other: GuestLease): number =>
+  (one.absence?.since ?? 0) - (other.absence?.since ?? 0) || one.sequence - other.sequence;
 
 /** Every index costs memory for each of up to 65,536 leases: the keys are texts that the leases hold anyway. */
 export class LeaseIndex {
@@ -31,6 +35,9 @@ export class LeaseIndex {
   readonly #quarantined = new LeaseGroups<string>();
   readonly #cooling = new LeaseGroups<"cooling">();
   readonly #provisional = new LeaseGroups<"provisional", ContainerLease>();
+  readonly #absent = new LeaseGroups<Absence["state"], GuestLease>();
+  /** Departures arrive in order, except at a start and after other changes to a lease. */
+  #absenceOrder = { latest: -Infinity, isSorted: true };
   readonly #counts = new Map<string, Map<LeaseState, number>>();
 
   get size(): number {
@@ -40,6 +47,14 @@ export class LeaseIndex {
   add(lease: Lease): void {
     this.#byIp.set(lease.ip, lease);
     this.#count(lease, 1);
+    if (lease.absence !== undefined) {
+      const { latest, isSorted } = this.#absenceOrder;
+      const { since } = lease.absence;
+      this.#absenceOrder = {
+        latest: Math.max(latest, since),
+        isSorted: isSorted && since >= latest,
+      };
+    }
     this.#visit(lease, (group, key, one) => group.add(key, one));
   }
 
@@ -130,6 +145,18 @@ export class LeaseIndex {
     this.#cooling.sort("cooling", (one, other) => one.since - other.since);
   }
 
+  absent(state: Absence["state"]): IterableIterator<GuestLease> {
+    if (!this.#absenceOrder.isSorted) {
+      for (const key of this.#absent.keys()) this.#absent.sort(key, byAbsence);
+      this.#absenceOrder.isSorted = true;
+    }
+    return this.#absent.each(state);
+  }
+
+  countAbsent(state: Absence["state"]): number {
+    return this.#absent.count(state);
+  }
+
   provisional(): IterableIterator<ContainerLease> {
     return this.#provisional.each("provisional");
   }
@@ -161,6 +188,7 @@ export class LeaseIndex {
     } else if (isOfGuest(lease)) {
       // A VM that sends with the placeholder MAC must not count as the holder.
       if (!isFloating(lease)) act(this.#guests, lease.owner.mac, lease);
+      if (lease.absence !== undefined) act(this.#absent, lease.absence.state, lease);
     } else if (lease.state === "quarantined") act(this.#quarantined, lease.pool, lease);
     else if (lease.state === "cooling") {
       act(this.#cooling, "cooling", lease);

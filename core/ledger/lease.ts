@@ -2,6 +2,7 @@
 
 import type { Ip, Mac } from "#core/address/address.ts";
 import type { Millis, Stamp } from "#core/time.ts";
+import type { Absence } from "./absence.ts";
 
 /** A container's interface (CNI spec 1.1.0: name, CNI_CONTAINERID, CNI_IFNAME). */
 export interface ContainerOwner {
@@ -79,6 +80,10 @@ interface Allocation {
   /** Set while a guest that was found by ARP has not asked by DHCP. Its address may be static, or leased for any time. */
   readonly adopted?: true;
   readonly dhcp6?: Dhcp6Grant;
+  /** Set while a guest has no port. */
+  readonly absence?: Absence;
+  /** Set on the static lease of a VM that was released or removed while it still had a port. */
+  readonly endsWithPort?: true;
 }
 /** Parts that only some leases have. The others have none of them, so that any lease can be asked for them. */
 interface Without {

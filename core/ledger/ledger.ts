@@ -2,6 +2,7 @@
 
 import type { Ip, Mac } from "#core/address/address.ts";
 import { singlePrefix } from "#core/address/prefix.ts";
+import { type Absence, NO_PORTS, type VmPorts } from "./absence.ts";
 import { Expiry } from "./expiry.ts";
 import { BridgeHolders } from "./holders.ts";
 import type {
@@ -50,6 +51,8 @@ export class Ledger {
   readonly names: Pick<LeaseIndex, "ofName" | "ofHostname" | "named"> = this.#leases;
   /** The node's verdict on an address. It is not stored. */
   readonly verdictOn: (ip: Ip) => Verdict;
+  /** The broker sets this once it has a bridge. It is not stored. */
+  ports: VmPorts = NO_PORTS;
   #sequence = 0;
 
   constructor(verdictOn: (ip: Ip) => Verdict = () => ALLOCATE) {
@@ -160,6 +163,15 @@ export class Ledger {
   /** Cooling addresses of all pools, oldest first. */
   cooling(): IterableIterator<Lease> {
     return this.#leases.cooling();
+  }
+
+  /** The guests' leases with this recorded absence, longest absent first. */
+  absent(state: Absence["state"]): IterableIterator<GuestLease> {
+    return this.#leases.absent(state);
+  }
+
+  countAbsent(state: Absence["state"]): number {
+    return this.#leases.countAbsent(state);
   }
 
   quarantined(pool: string): IterableIterator<Lease> {

@@ -92,7 +92,7 @@ export function clusterView(
 
 function usageOf({ node, status, blocks, record, isAlive }: SeenNode): Usage {
   const size = record?.size || blocks.reduce((sum, block) => sum + guestAddresses(block), 0);
-  const used = record?.used ?? 0;
+  const used = record?.available === undefined ? (record?.used ?? 0) : size - record.available;
   const percent = size === 0 ? 0 : (100 * used) / size;
   const closed = status === "Ready" ? (record?.closed ?? "") : "";
   const isFull = percent >= NEARLY_FULL_PERCENT && record?.growing !== true;

@@ -86,6 +86,15 @@ test.each(byEvent)("%s is raised by %s", (alert, event) =>
 
 test("a sound node raises none", () => check(sound, []));
 
+test("a pool that is leased to deleted VMs is not nearly full", async () => {
+  const wrapped = { [free]: always(0), [leased]: always(100) };
+  const available = 'cocoon_net_addresses_available{pool="node"}';
+  await check({ ...wrapped, [available]: always(10) }, []);
+  await check({ ...wrapped, [available]: always(9) }, [
+    { alert: "CocoonNetPoolNearlyFull", labels: { pool: "node" } },
+  ]);
+});
+
 test("few free addresses, or none for a moment, are no trouble as long as the node gets more by itself", async () => {
   const few = { [free]: always(6), [leased]: always(94), [eventOf("pool.exhausted")]: ONCE };
   await check({ ...few, cocoon_net_pool_growing: always(1) }, []);

@@ -59,7 +59,7 @@ const all: readonly [BusinessEvent, level: string, text: string][] = [
   ],
   [
     { event: "cooling.shortened", ip: address, pool: "node" },
-    "warn",
+    "info",
     "no other address was free in pool node",
   ],
   [
@@ -173,7 +173,11 @@ describe("the metrics", () => {
     metrics.observe(() => ({
       since: 1_790_000_000_400,
       pools: [
-        { pool: "node", states: { free: 250, offered: 0, leased: 2, cooling: 1, quarantined: 0 } },
+        {
+          pool: "node",
+          available: 251,
+          states: { free: 250, offered: 0, leased: 2, cooling: 1, quarantined: 0 },
+        },
       ],
       blocks: 1,
       isGrowing: true,

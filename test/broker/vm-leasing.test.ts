@@ -63,14 +63,14 @@ describe("early reuse", () => {
   });
 });
 
-test("an additional MAC keeps its lease, but neither takes the last tenth nor causes reuse", async () => {
+test("an additional MAC keeps its lease, but takes nothing from the last tenth", async () => {
   const node = await filled([2, 3, 4]);
   expect(await node.boot(5, undefined, true)).toBe(address(5));
   expect(await node.boot(7, undefined, true)).toBe("limited");
   expect(await node.request(7, address(6), "renewing", true)).toBe("refused");
   expect(await node.boot(6)).toBe(address(6));
   node.depart(2);
-  expect(await node.boot(7, undefined, true)).toBe("exhausted");
+  expect(await node.boot(7, undefined, true)).toBe("limited");
   expect(await node.boot(5, undefined, true)).toBe(address(5));
 });
 

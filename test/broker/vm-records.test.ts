@@ -48,7 +48,7 @@ function node() {
     leasing: { ledger, submit },
     effects: { reply: (_cause, send) => send() },
     pool: pool(),
-    vms: { reuseOne: async () => false },
+    vms: { makeRoom: async () => false },
     hasVmNames: () => false,
     site: async () => site,
   });

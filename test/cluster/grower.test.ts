@@ -3,6 +3,7 @@
 import { expect, test as plain } from "vitest";
 import { poolOf } from "#broker/setup/node-pool.ts";
 import { blockSupply } from "#broker/addresses/block-supply.ts";
+import { poolSize } from "#core/space/pool.ts";
 import { createGrower } from "#broker/addresses/grower.ts";
 import type { CloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import type { Prefix } from "#core/address/prefix.ts";
@@ -50,8 +51,14 @@ async function growerOn(
   });
   const fill = () => expect.unreachable("this cloud knows no interfaces");
   const grower = createGrower({
-    given,
-    probes,
+    available: () =>
+      given.pool.sets
+        .flat()
+        .reduce(
+          (sum, range) =>
+            sum + Number(poolSize([range]) - space.countTaken(4, range.first, range.last)),
+          probes(),
+        ),
     isIdle: () => false,
     supply: () => supply,
     openHands: () => ({ ...hands, ...instead, fill, [Symbol.dispose]: () => undefined }),

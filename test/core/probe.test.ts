@@ -1,11 +1,12 @@
-// The probes of doctor --traffic take only free addresses and skip the cool-down. No real pod or VM can claim that.
+// The probes of doctor --traffic leave the last tenth of the pool alone, and skip the cool-down. No real pod or VM can claim that.
 
 import { expect, test } from "vitest";
 import { decideDetach, decideCollect } from "#core/decide/detach.ts";
-import { decideBind, decideGuestRelease, offerAddress } from "#core/decide/vm.ts";
+import { decideBind, decideGuestRelease, decideOffer, offerAddress } from "#core/decide/vm.ts";
 import { judgedFrom, lastsFor } from "#core/decide/liveness.ts";
 import { decideSweep } from "#core/decide/sweep.ts";
-import { isReusable } from "#core/decide/reuse.ts";
+import { reuseInPool } from "#core/decide/reuse.ts";
+import { NO_PORTS } from "#core/ledger/absence.ts";
 import { Ledger } from "#core/ledger/ledger.ts";
 import { PROBE_CONTAINER, isProbe } from "#core/ledger/probe.ts";
 import { START, add, at, commit, container, leasesOf, mac, pool, stamp } from "./lease-fixtures.ts";
@@ -56,16 +57,40 @@ test.each(["cooling", "leased"])(
   },
 );
 
-test("no lease ends early while a probe holds an address or an offer", () => {
+/** The first VMs of a full pool are gone. */
+function withGoneVms(ledger: Ledger, count: number) {
+  const gone = [1, 2, 3].slice(0, count).map(mac);
+  ledger.ports = {
+    ...NO_PORTS,
+    canBlock: () => true,
+    placement: (one) => (gone.includes(one) ? { departedAt: START } : {}),
+    departed: () => gone,
+  };
+}
+
+test("a pool's last leases do not end early while a probe holds an address or an offer", () => {
   const ledger = new Ledger();
-  boot(ledger, false);
-  const reusable = () => ledger.heldByGuest(mac(1)).every((lease) => isReusable(ledger, lease));
+  for (const last of [1, 2, 3, 4]) boot(ledger, false, last);
+  withGoneVms(ledger, 1);
   add(ledger, POD);
-  expect(reusable()).toBe(false);
+  expect(reuseInPool(ledger, pool())).toBeUndefined();
   del(ledger);
-  expect(reusable()).toBe(true);
-  offerAddress(ledger, pool(), mac(2), undefined, START, { probe: true });
-  expect(reusable()).toBe(false);
+  offerAddress(ledger, pool(), mac(9), undefined, START, { probe: true });
+  expect(reuseInPool(ledger, pool())).toBeUndefined();
+  withGoneVms(ledger, 2);
+  expect(reuseInPool(ledger, pool())).toBeDefined();
+});
+
+test.each([
+  [1, "closed"],
+  [2, "reuse"],
+])("on a wrapped pool with %i gone VMs, a probe's DISCOVER gives %s", (gone, kind) => {
+  const ledger = new Ledger();
+  for (const last of [1, 2, 3, 4, 5]) boot(ledger, false, last);
+  withGoneVms(ledger, gone);
+  const node = { isClosed: false, vms: ledger.ports };
+  const { outcome } = decideOffer(ledger, pool(), { mac: mac(9), probe: true }, node, at(0));
+  expect(outcome.kind).toBe(kind);
 });
 
 test("a probe VM's lease lasts while its port does, and ends seconds later", () => {

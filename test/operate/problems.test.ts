@@ -70,6 +70,7 @@ test.each([
     leased: 100 - counts.free - counts.cooling,
     offered: 0,
     quarantined: 0,
+    available: counts.free + counts.cooling,
     ...counts,
   };
   const problems = listProblems({

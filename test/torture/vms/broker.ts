@@ -5,6 +5,9 @@ import type { VmLeasing } from "#broker/dhcp/server.ts";
 import { handleLoggedFrame, ipv6Frames } from "#broker/guards/logged-frames.ts";
 import { LinkLocals } from "#broker/guards/link-locals.ts";
 import { ipBytes } from "#broker/linux/netlink/route-codec.ts";
+import { createAbsences } from "#broker/leasing/absences.ts";
+import { continueTime } from "#broker/leasing/clock-continuity.ts";
+import { createSteadyClock } from "#broker/leasing/steady-clock.ts";
 import { loadLedger } from "#broker/leasing/recovery.ts";
 import { createStaticAddresses } from "#broker/leasing/static-addresses.ts";
 import type { Leasing } from "#broker/leasing/writer.ts";
@@ -15,6 +18,7 @@ import { type Ip, type Mac } from "#core/address/address.ts";
 import { parsePrefix } from "#core/address/prefix.ts";
 import type { Pool } from "#core/address/range.ts";
 import { decideReboot } from "#core/decide/reboot.ts";
+import { type ReserveRequest, decideReserve } from "#core/decide/reserve.ts";
 import { decideAdopt } from "#core/decide/vm-leases.ts";
 import { ALLOCATE } from "#core/holdings/verdict.ts";
 import type { MemoryDisk } from "#test/kit/memory-disk.ts";
@@ -70,7 +74,7 @@ function trouble(error: unknown): never {
   throw error;
 }
 
-export async function startVmBroker(host: Host, firstTakeover = false) {
+export async function startVmBroker(host: Host, firstTakeover = false, config = defaults) {
   const { pool, kernel, disk, bootId } = host;
   const now = () => host.now;
   const store = ledgerStore(disk, await readLedgerOn(disk), {
@@ -89,15 +93,21 @@ export async function startVmBroker(host: Host, firstTakeover = false) {
     read: async () => host.macFile,
     write: async (text: string) => void (host.macFile = text),
   };
-  const clock = { now, boottime: now };
+  const clock = createSteadyClock({ now, boottime: now });
   const prefix = PREFIXES[host.starts++ % PREFIXES.length];
   const ipv6Prefix = () => parsePrefix(prefix ?? "");
   const services = servicesOn(
-    { store, pool, bootId, telemetry, clock, cocoonClient, macFile, ipv6Prefix },
+    { config, store, pool, bootId, telemetry, clock, cocoonClient, macFile, ipv6Prefix },
     kernel,
   );
   const { leasing, guards } = services;
   await loadLedger(store, services.ledger);
+  await continueTime({
+    leasing,
+    clock,
+    leaseSeconds: defaults.dhcpLeaseSeconds,
+    log: telemetry.log,
+  });
   await leasing.submit("SWEEP", (ledger, moment) => decideReboot(ledger, new Set(), moment));
   guards.load();
   const cocoon = createCocoonController({ ...services, trouble, recovered: () => undefined });
@@ -115,6 +125,14 @@ export async function startVmBroker(host: Host, firstTakeover = false) {
     kernel: kernel.calls,
     gatewayOf: (ip) => ip,
     seconds: () => defaults.dhcpLeaseSeconds,
+    trouble,
+  });
+  const absences = createAbsences({
+    leasing,
+    ports: guards.ports,
+    kernel: kernel.calls,
+    gatewayOf: (ip) => ip,
+    allowsRelay: () => config.dhcpAllowRelay,
     trouble,
   });
   const running = guards.task({ leaseStatic: () => undefined }).run(stop.signal);
@@ -160,6 +178,21 @@ export async function startVmBroker(host: Host, firstTakeover = false) {
       );
       await leased;
       guards.ports.sync();
+    },
+    /** Reads the kernel's notifications, and records which VMs are absent. */
+    recordAbsences() {
+      services.bridge.links.catchUp();
+      guards.ports.sync();
+      return absences.look(stop.signal);
+    },
+    async reserve(request: ReserveRequest) {
+      for (;;) {
+        const outcome = await leasing.submit("RESERVE", (state) =>
+          decideReserve(state, pool, request),
+        );
+        if (!(outcome instanceof Error && (await services.vms.makeRoom(pool, outcome))))
+          return outcome;
+      }
     },
     readCocoon: () => cocoon.look(stop.signal),
     async stop() {

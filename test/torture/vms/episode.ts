@@ -5,7 +5,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { sweep } from "#broker/leasing/sweeper.ts";
 import { guardSets } from "#broker/node/guard-sets.ts";
 import { type Mac, ip as address } from "#core/address/address.ts";
-import { decideReserve, decideUnreserve } from "#core/decide/reserve.ts";
+import { decideUnreserve } from "#core/decide/reserve.ts";
 import { decideReleaseMac } from "#core/decide/vm-leases.ts";
 import { DAY, MINUTE, SECOND } from "#core/time.ts";
 import { START, container, pool, stamp } from "#test/core/lease-fixtures.ts";
@@ -22,6 +22,8 @@ const RARE = [
   "restart",
   "restart",
   "passDays",
+  "passMinutes",
+  "passMinutes",
   "reboot",
 ] as const;
 const WHILE_STOPPED = ["start", "start", "start", "remove"] as const;
@@ -76,6 +78,8 @@ export async function runVmEpisode(
     }
     await nextTurn();
     await broker.readCocoon();
+    await broker.recordAbsences();
+    model.look(host.now);
   }
 
   function create(slot: number, kind = random.pick(KINDS)): Vm {
@@ -152,8 +156,6 @@ export async function runVmEpisode(
 
   async function useSecondMac(vm: Vm) {
     if (vm.name !== undefined) return;
-    // An additional MAC gets no address that still cools.
-    await pass(3 * MINUTE);
     await ask(vm, vm.secondMac);
   }
 
@@ -190,12 +192,11 @@ export async function runVmEpisode(
     }
     const holder =
       name === undefined ? ({ kind: "mac", name: mac } as const) : ({ kind: "vm", name } as const);
-    const outcome = await broker.leasing.submit("RESERVE", (ledger) =>
-      decideReserve(ledger, host.pool, { holder }),
-    );
+    const outcome = await broker.reserve({ holder });
     if (outcome instanceof Error)
-      assert(model.free() === 0 && !model.claims.has(mac), outcome.message);
-    else model.reserved.set(holder.name, outcome.ip);
+      return assert(model.available() === 0 && !model.claims.has(mac), outcome.message);
+    model.take(outcome.ip, mac);
+    model.reserved.set(holder.name, outcome.ip);
   }
 
   async function impersonate(vm: Vm, ofCocoon = false) {
@@ -236,7 +237,7 @@ export async function runVmEpisode(
       Object.assign(host, { kernel: bootKernel(), bootId: `boot-${++serial}` });
       for (const vm of vms.values()) vm.port = 0;
       idleTaps = [];
-      model.reboot();
+      model.reboot(host.now);
     } else for (const vm of running()) if (vm !== survivor && random.chance(0.2)) stop(vm);
     broker = await startVmBroker(host);
   }
@@ -248,6 +249,19 @@ export async function runVmEpisode(
     host.kernel.setOnBridge(vm.port, true);
   }
 
+  /** More short-lived VMs than the pool has addresses have come and gone. */
+  async function age(reboot: boolean) {
+    trace.push(`age${reboot ? " and reboot" : ""}`);
+    for (let count = 0; count < size + 3; count++) {
+      const vm = newVm("tap", ++serial, 0);
+      host.now += SECOND;
+      await start(vm);
+      stop(vm);
+      await settle();
+    }
+    if (reboot) await restart(true);
+  }
+
   const actions = {
     start,
     stop,
@@ -257,10 +271,12 @@ export async function runVmEpisode(
     leaveBridge,
     toggleReservation,
     passDays,
+    passMinutes: () => pass(3 * MINUTE),
     renew: (vm: Vm) => ask(vm, vm.mac),
     restart: () => restart(false),
     reboot: () => restart(true),
   };
+  if (random.chance(2 / 3)) await age(random.chance(0.5));
   for (let step = 0; step < steps; step++) {
     const slot = random.below(size + 1);
     const vm = vms.get(slot) ?? create(slot);

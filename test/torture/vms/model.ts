@@ -15,15 +15,18 @@ export interface Request {
 interface Claim extends Request {
   readonly ip: Ip;
   port: number;
-  /** When the port vanished or got another VM in this boot. */
+  /** When the port vanished or got another VM. */
   departedAt?: number | undefined;
+  /** When the VM, which was not gone at a reboot, should have returned. */
+  dueAt?: number | undefined;
+  isOverdue?: boolean;
 }
 
 export class VmModel {
   readonly claims = new Map<Mac, Claim>();
   /** By MAC or VM name. */
   readonly reserved = new Map<string, Ip>();
-  readonly counts = { served: 0, reused: 0, unserved: 0, reserved: 0 };
+  readonly counts = { served: 0, reused: 0, unserved: 0, reserved: 0, overdue: 0, acrossBoot: 0 };
   readonly #size: number;
 
   constructor(size: number) {
@@ -41,8 +44,8 @@ export class VmModel {
   #reusable(): Claim[] {
     const reserved = new Set(this.reserved.values());
     return [...this.claims.values()].filter(
-      ({ departedAt, name, ip }) =>
-        departedAt !== undefined && name === undefined && !reserved.has(ip),
+      ({ departedAt, isOverdue, name, ip }) =>
+        (departedAt !== undefined || isOverdue === true) && name === undefined && !reserved.has(ip),
     );
   }
 
@@ -60,9 +63,41 @@ export class VmModel {
     return true;
   }
 
-  reboot(): void {
+  reboot(now: number): void {
     for (const claim of this.claims.values())
-      Object.assign(claim, { port: 0, departedAt: undefined });
+      Object.assign(claim, {
+        port: 0,
+        dueAt: claim.departedAt === undefined ? now + 300_000 : undefined,
+      });
+  }
+
+  /** The broker has looked for absent VMs. */
+  look(now: number): void {
+    for (const claim of this.claims.values()) claim.isOverdue ||= now >= (claim.dueAt ?? Infinity);
+  }
+
+  available(): number {
+    return this.free() + this.#reusable().length;
+  }
+
+  /** Checks that the address's holder, if it has one, was the first in order. */
+  take(ip: Ip, taker: string): void {
+    const other = this.claims.values().find((claim) => claim.ip === ip && claim.mac !== taker);
+    if (other === undefined) return;
+    const reusable = this.#reusable();
+    assert(
+      this.free() === 0 && reusable.includes(other),
+      `${taker} got ${ip}, which ${other.mac} holds`,
+    );
+    const longest = Math.min(...reusable.map(({ departedAt = Infinity }) => departedAt));
+    assert.equal(
+      other.departedAt ?? Infinity,
+      longest,
+      `${ip} was not the lease whose port was gone longest`,
+    );
+    this.claims.delete(other.mac);
+    this.counts.reused++;
+    if (other.port === 0) this.counts[other.isOverdue === true ? "overdue" : "acrossBoot"]++;
   }
 
   /** Checks what a well-behaved VM on a working port got. */
@@ -74,8 +109,7 @@ export class VmModel {
     const free = this.free();
     if (own !== undefined) assert.equal(ip, own, `${mac} got ${ip} in place of its own ${own}`);
     else {
-      const isAvailable =
-        mac === first ? free + reusable.length > 0 : free > Math.ceil(this.#size / 10);
+      const isAvailable = this.available() > (mac === first ? 0 : Math.ceil(this.#size / 10));
       assert.equal(
         ip !== undefined,
         isAvailable,
@@ -86,18 +120,7 @@ export class VmModel {
     if (ip === undefined) return;
     if (ip === reserved) this.counts.reserved++;
     else assert(![...this.reserved.values()].includes(ip), `${mac} got ${ip}, which is reserved`);
-    const other = this.claims.values().find((claim) => claim.ip === ip && claim.mac !== mac);
-    if (other !== undefined) {
-      assert(free === 0 && reusable.includes(other), `${mac} got ${ip}, which ${other.mac} holds`);
-      const longest = Math.min(...reusable.map(({ departedAt = 0 }) => departedAt));
-      assert.equal(
-        other.departedAt,
-        longest,
-        `${ip} was not the lease whose port was gone longest`,
-      );
-      this.claims.delete(other.mac);
-      this.counts.reused++;
-    }
+    this.take(ip, mac);
     this.claims.set(mac, { ...request, ip });
   }
 }

@@ -25,15 +25,29 @@ export const plantedInVms: readonly Planted[] = [
   bug(
     "the newest departure is reused first",
     /was not the lease whose port was gone longest/,
-    "core/decide/reuse.ts",
-    "of vms.departed()",
-    "of [...vms.departed()].reverse()",
+    "core/decide/capacity.ts",
+    'of ledger.absent("gone")',
+    'of [...ledger.absent("gone")].reverse()',
+  ),
+  bug(
+    "a reboot forgets which VMs are gone",
+    /got undefined with|gone longest|no IP addresses/,
+    "core/decide/clock-step.ts",
+    'absence.state === "awaited"',
+    "true",
+  ),
+  bug(
+    "a VM has no time to return after a reboot",
+    /got [\d.]+ with \d+ free|which \S+ holds/,
+    "core/limits.ts",
+    "RETURN_TIME = 5 * MINUTE",
+    "RETURN_TIME = 0",
   ),
   bug(
     "a stopped Cocoon VM's lease is reused",
     /which \S+ holds|which it has lost/,
-    "core/decide/reuse.ts",
-    "cocoon === undefined &&",
+    "core/decide/capacity.ts",
+    "lease.cocoon !== undefined ||",
     "",
   ),
   bug(
@@ -53,7 +67,7 @@ export const plantedInVms: readonly Planted[] = [
   bug(
     "a cooling reserved address goes to another VM",
     /got undefined with|which is reserved/,
-    "core/decide/choose-address.ts",
+    "core/decide/capacity.ts",
     "ledger.reservations.at(ip) === undefined",
     "true",
   ),

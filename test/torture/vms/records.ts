@@ -69,7 +69,7 @@ export async function runRecordEpisode(
       await nextTurn();
       tick(100);
     }
-    await nextTurn();
+    await broker.recordAbsences();
   }
 
   function given(ip: Ip): Ip {
@@ -137,8 +137,18 @@ export async function runRecordEpisode(
   }
 
   async function remove(vm: Vm, slot: number) {
-    await stop(vm);
+    // A manager may remove the record of a static VM before it deletes the port.
+    const isEarly = vm.nics.every(({ isStatic }) => isStatic) && random.chance(0.5);
+    if (!isEarly) await stop(vm);
     await submit("FORGET", (ledger, moment) => decideRemoveVm(ledger, vm.name, moment));
+    for (const { port, mac } of vm.nics.filter((nic) => nic.port !== 0)) {
+      await settle();
+      assert.equal(broker.leasing.ledger.heldByGuest(mac).length, 1, `${mac} runs without a lease`);
+      host.kernel.remove(port);
+    }
+    await settle();
+    for (const { mac } of vm.nics)
+      assert.deepEqual(broker.leasing.ledger.heldByGuest(mac), [], `${mac} is deleted, but leased`);
     vms.delete(slot);
     for (const [ip, members] of floating) {
       floating.set(
@@ -148,8 +158,6 @@ export async function runRecordEpisode(
       if (floating.get(ip)?.length === 0) floating.delete(ip);
     }
     await endFound();
-    // Its static leases end like ordinary ones.
-    await passDays();
   }
 
   async function float({ name }: Vm) {

@@ -12,6 +12,7 @@ test("a well-behaved VM gets an address while one is available, and never anothe
   for (const outcome of [
     "served",
     "reused",
+    "acrossBoot",
     "unserved",
     "reserved",
     "static",
@@ -19,4 +20,5 @@ test("a well-behaved VM gets an address while one is available, and never anothe
     "twoNics",
   ])
     expect(counts[outcome], outcome).toBeGreaterThan(20);
+  expect(counts.overdue).toBeGreaterThan(0);
 });
