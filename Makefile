@@ -17,7 +17,7 @@ build: ## Leave dist/cocoon-net and dist/cocoon-ipam, ready to run (needs npm an
 	@npm run --silent build
 
 test: setup build ## Run every test that needs only apt and npm, except the long ones (as root)
-	@TEST_SEED=$${TEST_SEED-20261121} test/setup/test.sh unit system
+	@TEST_SEED=$${TEST_SEED-20261121} test/setup/test.sh unit quick slow
 
 test-kubernetes: setup build ## Run the tests that need Kubernetes 1.34 programs, from PATH or fetched with micromamba (as root)
 	@test/setup/kubernetes.sh kubectl kube-apiserver kube-controller-manager helm >/dev/null
@@ -35,7 +35,7 @@ test-platforms: setup build ## Run test-kubernetes and test-systemd side by side
 test-full: setup build ## Run every test, with the long ones and whole sweeps (over an hour; needs Go, to build a newer etcd)
 	@test/setup/apt.sh full
 	@test/setup/kubernetes.sh kubectl kube-apiserver kube-controller-manager helm >/dev/null
-	@TEST_SWEEPS=whole test/setup/test.sh unit system kubernetes long
+	@TEST_SWEEPS=whole test/setup/test.sh unit quick slow kubernetes long
 
 fresh-machine: setup ## Run `make demo` on bare Debian 12 and 13 systems of the last commit (as root, some minutes)
 	@vitest run --project long-alone test/long/fresh-machine.test.ts --testNamePattern "make demo"

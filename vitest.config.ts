@@ -1,25 +1,8 @@
-// Which tests run how. Unit tests run side by side. System tests (namespaces, runtimes, guests) run one file of a folder at a
-// time; test/setup/test.sh runs several folders at once, each with its own processes, mounts and namespaces.
+// How each project's tests run. test/setup/projects.ts assigns the files. A project of system tests runs one file at a time;
+// test/setup/test.sh runs several jobs at once, each with its own processes, mounts and namespaces.
 import { defineConfig } from "vitest/config";
+import { type Project, filesByProject } from "#test/setup/projects.ts";
 import { SummaryReporter } from "#test/setup/summary-reporter.ts";
-import { unitFiles } from "#test/setup/unit-files.ts";
-
-/** Folders of tests that change only their own namespaces, disks and processes. They need root and Linux. */
-const LANES = {
-  "lane-one": ["bench", "cloud-e2e", "packaging", "stores", "traffic", "vm", "web"],
-  "lane-two": ["conformance", "containerd", "e2e", "kit", "system", "upgrade"],
-  "lane-three": ["crash", "durability", "faults", "fuzz", "go-version", "remedies", "torture"],
-} as const;
-/** Folders of tests that look at the whole machine: nothing may run beside them. */
-const ALONE_FOLDERS = ["demo"];
-/** Folders of tests that take too long for `make test`, or that test the fake clouds themselves; `make test-full` runs them. */
-const LONG_FOLDERS = ["long", "clouds"];
-/** Long tests that look at the whole machine, or need all of it. */
-const LONG_ALONE_FILES = ["bench-alone", "demos", "fresh-machine"].map(
-  (name) => `test/long/${name}.test.ts`,
-);
-/** Folders of tests that need Kubernetes programs, which apt does not have; `make test-kubernetes` runs them. */
-const KUBERNETES_FOLDERS = ["kubernetes"];
 
 /** Node keeps here what it has compiled: tests start it many hundred times, mostly from sources. */
 process.env["NODE_COMPILE_CACHE"] ??= `${import.meta.dirname}/node_modules/.cache/node`;
@@ -32,25 +15,19 @@ const POLL = { poll: { timeout: 120_000 } };
 /** Most conditions of system tests start a program. Asking every 50 ms, the default, would keep a processor busy. */
 const SYSTEM_POLL = { poll: { ...POLL.poll, interval: 250 } };
 
-const everyTestOf = (folders: readonly string[]): string[] =>
-  folders.map((folder) => `test/${folder}/**/*.test.ts`);
+/** Node loads the sources itself, and all jobs share its compile cache. Only `vi.mock` needs Vite's slower module runner. */
+const NATIVE_MODULES = { viteModuleRunner: false, nodeLoader: false };
 
-const units = unitFiles(
-  everyTestOf([
-    ...Object.values(LANES).flat(),
-    ...ALONE_FOLDERS,
-    ...KUBERNETES_FOLDERS,
-    ...LONG_FOLDERS,
-  ]),
-);
+const files = filesByProject();
 
-/** Files that are not isolated share a worker, which loads the product's modules once. */
-function unit(name: string, { isolate }: { readonly isolate: boolean }) {
+/** The files of "unit" share a worker, which loads the product's modules once. */
+function unit(name: Project) {
   return {
     test: {
       name,
-      include: isolate ? units.isolated : units.shared,
-      isolate,
+      include: files.get(name) ?? [],
+      isolate: name !== "unit",
+      experimental: name === "unit-mocked" ? {} : NATIVE_MODULES,
       setupFiles: ["./test/setup/zod-messages.ts"],
       pool: "threads" as const,
       maxWorkers: "100%",
@@ -63,16 +40,12 @@ function unit(name: string, { isolate }: { readonly isolate: boolean }) {
 }
 
 /** Tests of which one file runs at a time. */
-function oneByOne(
-  name: string,
-  include: string[],
-  setting: { readonly limit: number; readonly order: number; readonly exclude?: string[] },
-) {
+function oneByOne(name: Project, setting: { readonly limit: number; readonly order: number }) {
   return {
     test: {
       name,
-      include,
-      exclude: setting.exclude ?? [],
+      include: files.get(name) ?? [],
+      experimental: NATIVE_MODULES,
       globalSetup: ["./test/setup/real-machine.ts"],
       pool: "forks" as const,
       fileParallelism: false,
@@ -89,22 +62,15 @@ export default defineConfig({
     globalSetup: ["./test/setup/own-network.ts"],
     reporters: ["default", new SummaryReporter()],
     projects: [
-      unit("unit", { isolate: false }),
-      unit("unit-isolated", { isolate: true }),
-      oneByOne("lane-one", everyTestOf(LANES["lane-one"]), { limit: SYSTEM_LIMIT_MS, order: 1 }),
-      oneByOne("lane-two", everyTestOf(LANES["lane-two"]), { limit: SYSTEM_LIMIT_MS, order: 2 }),
-      oneByOne("lane-three", everyTestOf(LANES["lane-three"]), {
-        limit: SYSTEM_LIMIT_MS,
-        order: 3,
-      }),
-      oneByOne("alone", everyTestOf(ALONE_FOLDERS), { limit: SYSTEM_LIMIT_MS, order: 4 }),
-      oneByOne("kubernetes", everyTestOf(KUBERNETES_FOLDERS), { limit: SYSTEM_LIMIT_MS, order: 5 }),
-      oneByOne("long", everyTestOf(LONG_FOLDERS), {
-        limit: LONG_LIMIT_MS,
-        order: 6,
-        exclude: LONG_ALONE_FILES,
-      }),
-      oneByOne("long-alone", LONG_ALONE_FILES, { limit: LONG_LIMIT_MS, order: 7 }),
+      unit("unit"),
+      unit("unit-isolated"),
+      unit("unit-mocked"),
+      oneByOne("quick", { limit: SYSTEM_LIMIT_MS, order: 1 }),
+      oneByOne("slow", { limit: SYSTEM_LIMIT_MS, order: 2 }),
+      oneByOne("alone", { limit: SYSTEM_LIMIT_MS, order: 3 }),
+      oneByOne("kubernetes", { limit: SYSTEM_LIMIT_MS, order: 4 }),
+      oneByOne("long", { limit: LONG_LIMIT_MS, order: 5 }),
+      oneByOne("long-alone", { limit: LONG_LIMIT_MS, order: 6 }),
     ],
   },
 });

@@ -222,7 +222,7 @@ test("20,000 invented MACs on one port cost a guest on another no answer, and th
   await using setting = await limitedNode();
   const { node, attacker, victim } = setting;
   const ips = new Map<Mac, string>();
-  for (const of of [VICTIM, NEIGHBOUR]) ips.set(of, await bind(victim, of));
+  for (const one of [VICTIM, NEIGHBOUR]) ips.set(one, await bind(victim, one));
   const table = ["nft", "list", "table", "bridge", "cocoon-net-dhcp"];
   await waitFor(async () => (await node.namespace.attempt(table)).code === 0, {
     what: "the limit",

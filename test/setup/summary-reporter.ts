@@ -21,7 +21,7 @@ export class SummaryReporter implements Reporter {
     if (skippedFails) {
       process.exitCode = 1;
       for (const name of tally.skipped) {
-        console.log(`skipped, which counts as failed: ${name}`);
+        tally.failures.push(`${name}: skipped`);
       }
     }
     if (reason === "interrupted") {
