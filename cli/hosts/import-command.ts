@@ -8,7 +8,7 @@ import { readFileOrInput } from "#cli/pools/read-manifests.ts";
 import { addSettings } from "#cli/setting-options.ts";
 import { formatTable } from "#cli/text-table.ts";
 import { BrokerError, asError } from "#core/errors.ts";
-import { type HostFile, readHostLines } from "./dnsmasq-hosts.ts";
+import { type HostFile, numberedLines, readHostLines } from "./dnsmasq-hosts.ts";
 
 const NOTES = `
 Examples:
@@ -38,12 +38,14 @@ export function importCommand(context: Context): Command {
       context.terminal.err(
         `note: line ${line} names further files; import each one that has hosts\n`,
       );
+    const count = hosts.length === 0 ? "no" : `more than ${MAX_IMPORTED_HOSTS}`;
     if (hosts.length === 0 || hosts.length > MAX_IMPORTED_HOSTS)
-      throw new BrokerError("invalid-request", `${file} has ${hosts.length} static hosts`, {
+      throw new BrokerError("invalid-request", `${file} has ${count} static hosts`, {
         hint: `give a file with 1 to ${MAX_IMPORTED_HOSTS} <host> elements, dhcp-host lines or lines of /etc/ethers`,
       });
     const usable = hosts.filter(({ fault }) => fault === undefined);
-    const answer = await context.client(await context.config(command)).importHosts({
+    const client = context.client(await context.config(command));
+    const answer = usable.length === 0 ? { imported: false, hosts: [] } : await client.importHosts({
       hosts: usable.map(({ mac, ip, name }) => ({ mac, ip, name })),
       dryRun: dryRun || (usable.length < hosts.length && !skipRefused),
       skipRefused,
@@ -85,6 +87,7 @@ async function readHosts(path: string): Promise<HostFile> {
     const hint = "give a regular file, or - for standard input";
     throw new BrokerError("invalid-request", asError(cause).message, { hint, cause });
   });
-  if (/^\s*</m.test(text)) return (await import("./libvirt-hosts.ts")).readLibvirtHosts(text);
-  return readHostLines(text.split("\n").map((line, index) => [index + 1, line]));
+  if (/(?<![^\n])[^\S\n]*</.test(text))
+    return (await import("./libvirt-hosts.ts")).readLibvirtHosts(text);
+  return readHostLines(numberedLines(text));
 }

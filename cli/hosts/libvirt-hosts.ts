@@ -4,10 +4,20 @@ import { XmlElement, XmlError, parseXml } from "@rgrove/parse-xml";
 import { BY_CLIENT_ID, type HostFile, readHostLines } from "./dnsmasq-hosts.ts";
 import type { HostLine } from "./host-line.ts";
 
+/** A network with the most hosts that can be imported has about 400,000 characters. */
+const MAX_CHARACTERS = 4_000_000;
+
+const refusal = (line: number, fault: string): HostFile => ({
+  hosts: [{ line, fault, ignored: [] }],
+  includes: [],
+});
+
 /** Also reads fragments, as `virsh net-update` takes them, and several networks in one file. */
 export function readLibvirtHosts(text: string): HostFile {
+  if (text.length > MAX_CHARACTERS)
+    return refusal(1, `the XML has more than ${MAX_CHARACTERS} characters`);
   const blank = (part: string): string => part.replaceAll(/[^\n]/g, "");
-  const xml = `<file>${text.replaceAll(/<\?xml\s[^>]*>|<!DOCTYPE[^>[]*>/g, blank)}</file>`;
+  const xml = `<file>${text.replaceAll(/<\?xml\s[^<>]*>|<!DOCTYPE[^<>[]*>/g, blank)}</file>`;
   const hosts: HostLine[] = [];
   const options: [number, string][] = [];
   let [line, counted] = [1, 0];
@@ -25,9 +35,10 @@ export function readLibvirtHosts(text: string): HostFile {
     const { root } = parseXml(xml, { includeOffsets: true });
     if (root !== null) visit(root);
   } catch (thrown) {
+    // The parser is recursive.
+    if (thrown instanceof RangeError) return refusal(1, "the XML is nested too deeply");
     if (!(thrown instanceof XmlError)) throw thrown;
-    const fault = `not XML: ${thrown.message.replace(/ \(line .*/s, "")}`;
-    return { hosts: [{ line: thrown.line, fault, ignored: [] }], includes: [] };
+    return refusal(thrown.line, `not XML: ${thrown.message.replace(/ \(line .*/s, "")}`);
   }
   const passed = readHostLines(options);
   return { ...passed, hosts: [...hosts, ...passed.hosts] };

@@ -1,7 +1,7 @@
 // The static hosts in libvirt's XML, dnsmasq's lines and /etc/ethers.
 
 import { expect, test } from "vitest";
-import { readHostLines } from "#cli/hosts/dnsmasq-hosts.ts";
+import { numberedLines, readHostLines } from "#cli/hosts/dnsmasq-hosts.ts";
 import { readLibvirtHosts } from "#cli/hosts/libvirt-hosts.ts";
 
 const MAC = "52:54:00:0a:00:01";
@@ -71,4 +71,41 @@ test("a fragment is read, and a cut file is refused", () => {
   expect(readLibvirtHosts(`<network>\n${host}`).hosts).toMatchObject([
     { fault: expect.stringContaining("not XML") },
   ]);
+});
+
+// dnsmasq 2.90 accepts each of these lines with --test.
+test.for([
+  "deadbeefcafe",
+  "0a0b.0c0d.0e0f",
+  "52-54-00-0a-00-09",
+  "db-01-a-web",
+  "1.2.example.com",
+  "10.9.0",
+  "web.lab+1",
+  "büro",
+  "web.",
+])("%s is a host name beside a MAC and an address", (name) => {
+  expect(read(`dhcp-host=${MAC},${name},10.9.0.5`).hosts).toEqual([
+    { line: 7, mac: MAC, ip: "10.9.0.5", name, ignored: [] },
+  ]);
+});
+
+test("a name that only begins like a MAC or an address needs neither beside it", () => {
+  expect(read("dhcp-host=db-01-a-web,10.9.0.5").hosts).toMatchObject([{ fault: undefined }]);
+  expect(read(`dhcp-host=${MAC},1.2.example.com`).hosts).toMatchObject([{ fault: undefined }]);
+});
+
+test("lines keep their numbers, and the reading stops beyond the limit of hosts", () => {
+  const text = `\r\n# note\n\n ${`${MAC} 10.9.0.5\r\n`.repeat(5_000)}`;
+  const { hosts } = readHostLines(numberedLines(text));
+  expect([hosts.length, hosts[0]?.line, hosts.at(-1)?.line]).toEqual([4_097, 4, 4_100]);
+});
+
+test("a long line, long XML and deep XML are refused, and a long comment is not", () => {
+  const faultOf = ({ hosts }: { hosts: readonly { fault?: string | undefined }[] }) => hosts[0]?.fault;
+  expect(faultOf(read(`${MAC},10.9.0.5,${" ".repeat(5_000)}db`))).toContain("4096 characters");
+  expect(faultOf(read(`${MAC},10.9.0.5 # ${"x".repeat(5_000)}`))).toBeUndefined();
+  expect(faultOf(readLibvirtHosts("<a/>".repeat(1_000_001)))).toContain("4000000 characters");
+  const deep = "<a>".repeat(100_000) + "</a>".repeat(100_000);
+  expect(faultOf(readLibvirtHosts(deep))).toContain("nested too deeply");
 });
