@@ -20,7 +20,7 @@ export interface ContainerConflistOptions {
   readonly bridge: string;
   /** Bytes; the smallest of the primary and secondary NICs. */
   readonly mtu: number;
-  /** One for each plugin of {@link containerChain} and each further one; {@link PORTMAP} is chained if it is listed. */
+  /** One for each plugin of {@link containerChain} and each further one; {@link OPTIONAL_PLUGINS} are chained if they are listed. */
   readonly plugins: readonly PluginVersions[];
   /** The broker's socket, named in the conf only when it is not the default. */
   readonly socket: string;
@@ -42,6 +42,11 @@ export interface GuestChecks {
 export const containerChain: readonly string[] = ["bridge", "cocoon-ipam"];
 /** Implements `hostPort` and `-p`. */
 export const PORTMAP = "portmap";
+/** Chained where they are installed. bandwidth implements a pod's bandwidth annotations. */
+export const OPTIONAL_PLUGINS = [
+  { type: PORTMAP, capabilities: { portMappings: true }, needsKubernetes: false },
+  { type: "bandwidth", capabilities: { bandwidth: true }, needsKubernetes: true },
+] as const;
 /** Our networks and their files, in the order in which a runtime takes them. */
 export const containerNetwork = { fileName: "29-cocoon-net.conflist", network: "cocoon-net" };
 export const guestNetwork = { fileName: "30-cocoon-dhcp.conflist", network: "cocoon-dhcp" };
@@ -87,13 +92,14 @@ export function containerConflist(options: ContainerConflistOptions): Conflist {
       "io.kubernetes.cri.pod-annotations": true,
     },
   };
+  const chained = OPTIONAL_PLUGINS.filter(({ type }) =>
+    options.plugins.some(({ plugin }) => plugin === type),
+  ).map(({ type, capabilities }) => ({ type, capabilities }));
   return conflist(containerNetwork.fileName, {
     cniVersion,
     cniVersions: versions,
     name: containerNetwork.network,
-    plugins: options.plugins.some(({ plugin }) => plugin === PORTMAP)
-      ? [bridge, { type: PORTMAP, capabilities: { portMappings: true } }]
-      : [bridge],
+    plugins: [bridge, ...chained],
   });
 }
 

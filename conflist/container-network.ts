@@ -6,7 +6,7 @@ import { chainedPlugins, withAdditions } from "./additions.ts";
 import {
   type Conflist,
   type ContainerConflistOptions,
-  PORTMAP,
+  OPTIONAL_PLUGINS,
   containerChain,
   containerConflist,
   containerNetwork,
@@ -17,6 +17,8 @@ import { readConflist } from "./write.ts";
 export interface ContainerNetworkOptions extends Omit<ContainerConflistOptions, "plugins"> {
   readonly confFolder: string;
   readonly pluginFolders: readonly string[];
+  /** The node is the pods' network in a Kubernetes cluster. */
+  readonly kubernetes?: boolean;
 }
 
 export interface ContainerNetwork {
@@ -30,13 +32,15 @@ export async function buildContainerNetwork(
   options: ContainerNetworkOptions,
 ): Promise<ContainerNetwork> {
   const { confFolder, pluginFolders } = options;
-  const [required, portmap, existing] = await Promise.all([
+  const wanted = OPTIONAL_PLUGINS.filter(
+    ({ needsKubernetes }) => !needsKubernetes || options.kubernetes === true,
+  );
+  const [required, existing, ...optional] = await Promise.all([
     probeVersions(pluginFolders, containerChain),
-    // portmap is optional.
-    probeVersions(pluginFolders, [PORTMAP]).catch(() => []),
     readConflist(confFolder, containerNetwork),
+    ...wanted.map(({ type }) => probeVersions(pluginFolders, [type]).catch(() => [])),
   ]);
-  const plugins = [...required, ...portmap];
+  const plugins = [...required, ...optional.flat()];
   const build = (): Conflist =>
     withAdditions(containerConflist({ ...options, plugins, daemonSet: isInImage() }), existing);
   let problem: BrokerError | undefined;

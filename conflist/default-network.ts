@@ -8,7 +8,7 @@ import type { Report } from "#core/problems/row.ts";
 import { readBounded } from "#state/read-bounded.ts";
 import { BOOT_GATE } from "./boot-gate.ts";
 import { type Conflist, containerNetwork, guestNetwork } from "./conflist.ts";
-import { foreignBridgeOf } from "./rival-networks.ts";
+import { delegationOf, foreignBridgeOf } from "./rival-networks.ts";
 import { readRuntimeFolders } from "./runtime-config.ts";
 import { MAX_CONFLIST_BYTES } from "./write.ts";
 
@@ -21,6 +21,7 @@ export interface NetworkFile {
   readonly network: string | undefined;
   /** The bridge on which the network gives addresses that do not come from the broker. */
   readonly foreignBridge?: string;
+  readonly delegatesTo?: "broker" | "next";
 }
 
 /** The folder's configuration files in the order in which runtimes take them; none when there is no folder. */
@@ -35,6 +36,15 @@ export async function listNetworks(folder: string): Promise<readonly NetworkFile
 /** The first file that is a configuration. */
 export function defaultNetwork(files: readonly NetworkFile[]): NetworkFile | undefined {
   return files.find(({ network }) => network !== undefined);
+}
+
+/** The network that takes a runtime's new pods before ours can. Multus counts as the network to which it delegates. */
+export function earlierNetwork(files: readonly NetworkFile[]): NetworkFile | undefined {
+  const first = defaultNetwork(files.filter(({ delegatesTo }) => delegatesTo !== "next"));
+  const isEarlier = first !== undefined && byName(first, containerNetwork) < 0;
+  return isEarlier && first.delegatesTo !== "broker" && first.network !== containerNetwork.network
+    ? first
+    : undefined;
 }
 
 export interface DefaultChange {
@@ -147,7 +157,12 @@ async function readNetwork(path: string): Promise<Omit<NetworkFile, "fileName">>
     const named = typeof content === "object" && content !== null && "name" in content;
     const network = named && typeof content.name === "string" ? content.name : undefined;
     const foreignBridge = foreignBridgeOf(content);
-    return foreignBridge === undefined ? { network } : { network, foreignBridge };
+    const delegatesTo = network === containerNetwork.network ? undefined : delegationOf(content);
+    return {
+      network,
+      ...(foreignBridge !== undefined && { foreignBridge }),
+      ...(delegatesTo !== undefined && { delegatesTo }),
+    };
   } catch {
     // Not a configuration, whatever the reason: the type says so, and the command lists it.
     return { network: undefined };

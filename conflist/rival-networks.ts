@@ -1,4 +1,4 @@
-// Finds the CNI networks that let another allocator give out addresses on our bridge. Pure.
+// Finds the CNI networks that let another allocator give out addresses on our bridge, or that lead to the broker. Pure.
 
 /** The bridge of the bridge plugin, and so of flannel, unless a configuration names another. */
 const DEFAULT_BRIDGE = "cni0";
@@ -20,4 +20,17 @@ export function foreignBridgeOf(configuration: unknown): string | undefined {
     if (type === "bridge" && typeof bridge === "string" && isForeign) return bridge;
   }
   return undefined;
+}
+
+/**
+ * `broker`: the configuration holds our plugin, or is Multus and names our network. `next`: it is Multus without a fixed
+ * network, which delegates to the next file.
+ */
+export function delegationOf(configuration: unknown): "broker" | "next" | undefined {
+  const text = JSON.stringify(configuration);
+  if (text.includes('"type":"cocoon-ipam"')) return "broker";
+  if (!/"type":"multus(-shim)?"/.test(text)) return undefined;
+  const network = /"clusterNetwork":"([^"]+)"/.exec(text)?.[1];
+  if (network !== undefined) return network.includes("cocoon-net") ? "broker" : undefined;
+  return text.includes('"delegates":[{') ? undefined : "next";
 }

@@ -31,7 +31,7 @@ const EXTENSIONS = "xtables/lib{xt,ipt,ip6t}_*.so";
 /** The broker asks the host's CNI plugins for their versions, and some of them link these. */
 const PLUGIN_LIBRARIES = ["libresolv.so.2", "libpthread.so.0"];
 /** `install --plugin-only` copies those that a node lacks from the folder `cni` beside the program. */
-const PLUGINS = ["bridge", "portmap", "loopback"];
+const PLUGINS = ["bridge", "portmap", "bandwidth", "loopback"];
 const PLUGIN_FOLDERS = ["/usr/lib/cni", "/opt/cni/bin"];
 
 /** `folder` is the package's, laid out for the system's processor; `work` an empty folder. */

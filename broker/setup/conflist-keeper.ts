@@ -5,6 +5,7 @@ import { type Conflist, containerNetwork } from "#conflist/conflist.ts";
 import { buildContainerNetwork } from "#conflist/container-network.ts";
 import {
   defaultNetwork,
+  earlierNetwork,
   keptDefault,
   keptInWords,
   listNetworks,
@@ -80,6 +81,7 @@ export function createConflists(options: ConflistsOptions): Keeper {
       socket,
       spool,
       confFolder,
+      kubernetes: config.kubernetes || hasKubelet(),
       pluginFolders: await pluginFolders(config.cniBinDir),
     });
     await put(confFolder, conflist);
@@ -124,6 +126,17 @@ export function createConflists(options: ConflistsOptions): Keeper {
     });
   }
 
+  /** On other nodes, such as GKE's, the pods are meant to use another network. */
+  async function reportEarlier(folder: string): Promise<void> {
+    const isForPods = config.kubernetes && !config.vmsOnly;
+    const earlier = isForPods ? earlierNetwork(await listNetworks(folder)) : undefined;
+    // A network on our bridge is reported as another allocator.
+    if (earlier === undefined || earlier.foreignBridge === config.bridge)
+      return health.clear("earlier-network");
+    const facts = { network: earlier.network ?? "", file: `${folder}/${earlier.fileName}` };
+    health.warn("earlier-network", problemOf("earlier-network", facts));
+  }
+
   /** Read anew until it is so: the operator may agree while the broker runs. */
   async function isAgreed(folder: string): Promise<boolean> {
     const pool = await readPoolFile(config.poolFile);
@@ -149,6 +162,7 @@ export function createConflists(options: ConflistsOptions): Keeper {
       const isGated = wantsGate();
       if (!isGated) await removeBootGate(folder);
       await reportRivals(folder);
+      await reportEarlier(folder);
       // A new Kubernetes node turns Ready with its first conflist.
       if (config.kubernetes && !isReady()) return WAITING;
       try {

@@ -15,6 +15,7 @@ import type { Config } from "#config/load.ts";
 import { BrokerError, inWords } from "#core/errors.ts";
 import { awaitDefaultNetwork } from "#cli/await-default-network.ts";
 import type { Context } from "#cli/context.ts";
+import { hasKubelet } from "#state/image.ts";
 import { readPoolFile, writePoolFile } from "#state/pool-file.ts";
 import { outputOption, showAnswer } from "#cli/output.ts";
 import { defaultNetworkInWords } from "#cli/plan-text.ts";
@@ -157,6 +158,7 @@ async function plan(
     socket,
     spool,
     confFolder,
+    kubernetes: config.kubernetes || hasKubelet(),
     pluginFolders: await pluginFolders(config.cniBinDir),
   });
   if (problem !== undefined) terminal.err(`warning: ${inWords(problem)}\n`);

@@ -92,8 +92,7 @@ function kindOf(word: string, has: { readonly mac: boolean; readonly ip: boolean
   if (macOf(word) !== undefined && (word.includes(":") || !has.mac)) return "mac";
   if (isIp(word)) return "ip";
   // Tags, IPv6 addresses and lease times.
-  if (/^((set|tag|net):.*|id:\*|\[.*\]|infinite|\d{1,10}[smhdw]?)$/i.test(word))
-    return "ignored";
+  if (/^((set|tag|net):.*|id:\*|\[.*\]|infinite|\d{1,10}[smhdw]?)$/i.test(word)) return "ignored";
   if (/^id:/i.test(word)) return "id";
   if (word === "ignore") return "ignore";
   // A mistyped address or MAC must not become the name of a host that then lacks it.

@@ -45,11 +45,14 @@ export function importCommand(context: Context): Command {
       });
     const usable = hosts.filter(({ fault }) => fault === undefined);
     const client = context.client(await context.config(command));
-    const answer = usable.length === 0 ? { imported: false, hosts: [] } : await client.importHosts({
-      hosts: usable.map(({ mac, ip, name }) => ({ mac, ip, name })),
-      dryRun: dryRun || (usable.length < hosts.length && !skipRefused),
-      skipRefused,
-    });
+    const answer =
+      usable.length === 0
+        ? { imported: false, hosts: [] }
+        : await client.importHosts({
+            hosts: usable.map(({ mac, ip, name }) => ({ mac, ip, name })),
+            dryRun: dryRun || (usable.length < hosts.length && !skipRefused),
+            skipRefused,
+          });
     const results = new Map(usable.map((host, index) => [host, answer.hosts[index]]));
     const rows = hosts.map((host) => {
       const { line, mac, ip, name, fault, ignored } = host;

@@ -98,7 +98,7 @@ export async function planPlugins(
   return [...folders.flatMap((folder) => missingStandardPlugins(from, folder)), ...ours];
 }
 
-/** The image brings bridge, portmap and loopback. A node's own versions are never replaced. */
+/** The image brings bridge, portmap, bandwidth and loopback. A node's own versions are never replaced. */
 const missingStandardPlugins = (from: string, folder: string): readonly Copy[] =>
   globSync("*", { cwd: join(from, "cni") })
     .filter((name) => lstatSync(join(folder, name), { throwIfNoEntry: false }) === undefined)

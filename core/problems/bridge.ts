@@ -46,6 +46,13 @@ export const BRIDGE_PROBLEMS = {
     why: "the network {network} in {file} does not know the broker's leases",
     advice: "stop the program that installs that file, and then remove the file",
   },
+  "earlier-network": {
+    severity: "problem",
+    what: "New pods do not get their network from cocoon-net",
+    why: "the runtime takes the first file, {file}, with the network {network}",
+    advice:
+      "stop the program that installs that file, and then remove the file; if the pods should use that network, set vms-only",
+  },
   namespaces: { what: "Some containers cannot be checked", advice: RETRIES },
   reconciler: { what: "Addresses of deleted containers may stay leased", advice: RETRIES },
   spool: { what: "Spooled releases cannot be applied", advice: RETRIES },

@@ -102,7 +102,8 @@ test("lines keep their numbers, and the reading stops beyond the limit of hosts"
 });
 
 test("a long line, long XML and deep XML are refused, and a long comment is not", () => {
-  const faultOf = ({ hosts }: { hosts: readonly { fault?: string | undefined }[] }) => hosts[0]?.fault;
+  const faultOf = ({ hosts }: { hosts: readonly { fault?: string | undefined }[] }) =>
+    hosts[0]?.fault;
   expect(faultOf(read(`${MAC},10.9.0.5,${" ".repeat(5_000)}db`))).toContain("4096 characters");
   expect(faultOf(read(`${MAC},10.9.0.5 # ${"x".repeat(5_000)}`))).toBeUndefined();
   expect(faultOf(readLibvirtHosts("<a/>".repeat(1_000_001)))).toContain("4000000 characters");

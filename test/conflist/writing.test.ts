@@ -4,6 +4,8 @@ import { mkdir, readFile, readdir, rm, symlink, writeFile } from "node:fs/promis
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { writeGuestNetwork } from "#cli/node-networks.ts";
+import { buildContainerNetwork } from "#conflist/container-network.ts";
+import { earlierNetwork, listNetworks } from "#conflist/default-network.ts";
 import { loadConfig } from "#config/load.ts";
 import { runCommand } from "#test/cli/run-command.ts";
 import { COCOON_IPAM } from "#test/kit/broker-process.ts";
@@ -120,3 +122,41 @@ test.each([
     expect((await readdir(at.conf)).includes("30-cocoon-dhcp.conflist")).toBe(written);
   },
 );
+
+test("bandwidth is chained only for Kubernetes, and only where it is installed", async () => {
+  await using at = await host();
+  const chain = async (kubernetes: boolean) => {
+    const { conflist } = await buildContainerNetwork({
+      bridge: "cni0",
+      mtu: 1500,
+      socket: "/s",
+      spool: "/p",
+      kubernetes,
+      confFolder: at.conf,
+      pluginFolders: [at.root],
+    });
+    return JSON.parse(conflist.text).plugins.slice(1);
+  };
+  const portmap = { type: "portmap", capabilities: { portMappings: true } };
+  expect(await chain(true)).toEqual([portmap]);
+  await symlink("/usr/lib/cni/bandwidth", join(at.root, "bandwidth"));
+  expect(await chain(false)).toEqual([portmap]);
+  expect(await chain(true)).toEqual([
+    portmap,
+    { type: "bandwidth", capabilities: { bandwidth: true } },
+  ]);
+});
+
+test.for([
+  [{ type: "multus", delegates: [{ plugins: [{ ipam: { type: "cocoon-ipam" } }] }] }, false],
+  [{ type: "multus-shim", clusterNetwork: "/host/etc/cni/net.d/29-cocoon-net.conflist" }, false],
+  [{ type: "multus-shim" }, false],
+  [{ type: "multus", delegates: [{ type: "calico" }] }, true],
+  [{ type: "multus-shim", clusterNetwork: "/host/etc/cni/net.d/10-calico.conflist" }, true],
+  [{ type: "cilium-cni" }, true],
+] as const)("%j before our network takes the pods: %s", async ([plugin, takes]) => {
+  await using at = await host();
+  await at.run("--write");
+  await writeFile(join(at.conf, "00-first.conf"), JSON.stringify({ name: "first", ...plugin }));
+  expect(earlierNetwork(await listNetworks(at.conf))?.network).toBe(takes ? "first" : undefined);
+});

@@ -1,6 +1,8 @@
 // A broker with the manifest's read-only role, beside a real API server and Kubernetes' own taint controller.
 
 import { readFileSync } from "node:fs";
+import { rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type KubernetesMachine, openMachine } from "#test/kit/kubernetes-node.ts";
 import { type Kubernetes, startKubernetes } from "#test/kit/kubernetes.ts";
@@ -69,6 +71,20 @@ test("the manual's command clears that taint on all nodes", async () => {
   const page = readFileSync(new URL("../../docs/from-flannel.md", import.meta.url), "utf8");
   await cluster.sh(/^## From Calico.*?```sh(.*?)```/ms.exec(page)?.[1] ?? "false");
   await expect.poll(taints).not.toContain("network-unavailable");
+});
+
+test("status names a network that takes the new pods, also behind Multus, which alone is no fault", async () => {
+  const write = (file: string, plugin: object) =>
+    writeFile(
+      join(machine.paths.conflists, file),
+      JSON.stringify({ name: file, plugins: [plugin] }),
+    );
+  await write("00-multus.conflist", { type: "multus-shim" });
+  await write("10-other.conflist", { type: "bridge", bridge: "other0" });
+  await expect.poll(status).toMatch(/New pods do not get their network.*10-other\.conflist/s);
+  await rm(join(machine.paths.conflists, "10-other.conflist"));
+  await expect.poll(status).not.toContain("New pods");
+  await rm(join(machine.paths.conflists, "00-multus.conflist"));
 });
 
 test("a virtual Node gets no route and is no problem, and a second machine with this node's address is one", async () => {

@@ -21,7 +21,7 @@ if [ ! -d "$folder" ]; then
     done
   }
   build bin github.com/containerd/containerd/v2/cmd $CONTAINERD containerd containerd-shim-runc-v2
-  build plugins github.com/containernetworking/plugins/plugins $PLUGINS main/bridge main/loopback meta/portmap
+  build plugins github.com/containernetworking/plugins/plugins $PLUGINS main/bridge main/loopback meta/portmap meta/bandwidth
   mv "$work" "$folder"
 fi
 echo "$folder"

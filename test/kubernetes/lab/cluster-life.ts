@@ -254,7 +254,7 @@ export function testClusterLife(runtime?: () => Promise<string>, hasIpv6 = false
         "find /etc/cni /opt/cni /var/lib/cocoon /run/cocoon-net ! -type d",
       );
       expect(files.trim().split("\n").toSorted()).toEqual(
-        ["bridge", "loopback", "portmap"].map((name) => `/opt/cni/bin/${name}`),
+        ["bandwidth", "bridge", "loopback", "portmap"].map((name) => `/opt/cni/bin/${name}`),
       );
       expect(
         await machine.sh("ip -4 address; ip route; iptables-save; ip6tables-save; nft list tables"),
