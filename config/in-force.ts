@@ -21,6 +21,8 @@ export const LIVE_SETTINGS: readonly SettingName[] = [
   "dns",
   "dropCidr",
   "dropInternalAccess",
+  "ipv6DropInbound",
+  "ipv6AllowGap",
   "dhcpLeaseSeconds",
   "dhcpDomain",
   "dhcpSearch",
@@ -48,6 +50,8 @@ const RECORDED: Partial<Record<SettingName, (pool: PoolFile) => unknown>> = {
   subnet: (pool) => pool.subnet,
   gateway: (pool) => pool.gateway,
   ipv6Prefix: (pool) => pool.ipv6Prefix,
+  ipv6DropInbound: (pool) => pool.ipv6DropInbound,
+  ipv6AllowGap: (pool) => pool.ipv6AllowGaps,
   primaryNic: (pool) => pool.primaryNIC || undefined,
   poolSize: recordedSize,
   manageIptables: (pool) => pool.manageIptables ?? true,
@@ -83,6 +87,8 @@ export function withSettings(pool: PoolFile, config: NodeConfig): PoolFile {
     ...wanted,
     // IPv4 stays in service, and no two holders share an IPv6 address.
     ...(ipv6Fault(wanted) && { ipv6Prefix: undefined }),
+    ...(config.ipv6DropInbound !== undefined && { ipv6DropInbound: config.ipv6DropInbound }),
+    ...(config.ipv6AllowGap !== undefined && { ipv6AllowGaps: config.ipv6AllowGap }),
     ...(isGiven(config, "dns") && { dnsServers: config.dns }),
     ...(isGiven(config, "dropCidr") && {
       dropCIDRs: [...config.dropCidr, ...(kept?.ranges ?? [])],

@@ -2,7 +2,7 @@
 
 import * as z from "zod/mini";
 import { parseIpv6Prefix } from "#core/address/twin.ts";
-import { setting } from "./value-kinds.ts";
+import { listOf, setting } from "./value-kinds.ts";
 
 /** As the value of `ipv6-prefix`, it removes the prefix from pool.json. */
 const NO_PREFIX = "none";
@@ -14,6 +14,10 @@ const prefix = z.string().check(
       context.addIssue({ code: "custom", message: parsed });
   }),
 );
+
+/** What an IPv6 prefix can open that is closed in IPv4. `none` empties the recorded list. */
+const GAPS = ["inbound", "drop-cidr", "metadata", "rules", "nat", "none"] as const;
+const gap = z.enum(GAPS, `is not one of ${GAPS.join(", ")}`);
 
 export const ipv6Settings = {
   ipv6Prefix: setting("text", "ipv6-prefix", z.optional(prefix), {
@@ -27,5 +31,18 @@ export const ipv6Settings = {
     fallback: "true for a private prefix (fc00::/7), else false",
     meaning: "IPv6 traffic that leaves the prefix gets the node's address as its source.",
     usedBy: ["daemon"],
+  }),
+  ipv6DropInbound: setting("switch", "ipv6-drop-inbound", z.optional(z.boolean()), {
+    fallback: "from pool.json, else false",
+    meaning:
+      "Over IPv6, VMs and pods receive only replies, forwarded ports and the cluster's traffic from outside the node. Your own ACCEPT rules in FORWARD open more.",
+    usedBy: ["init", "adopt", "takeover", "daemon"],
+  }),
+  ipv6AllowGap: setting("list", "ipv6-allow-gap", z.optional(listOf(gap)), {
+    placeholder: "gap",
+    fallback: "from pool.json, else none",
+    meaning:
+      "Ends the warning that IPv6 passes a limit of IPv4: inbound, drop-cidr, metadata, rules or nat. May be repeated; none empties the list.",
+    usedBy: ["init", "adopt", "takeover", "daemon"],
   }),
 } as const;

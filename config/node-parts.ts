@@ -37,6 +37,8 @@ export const POOL_PARTS = {
   dnsServers: "copied",
   dropCIDRs: "copied",
   dropInternalAccess: "copied",
+  ipv6DropInbound: "copied",
+  ipv6AllowGaps: "copied",
   manageIptables: "copied",
   makeDefault: "copied",
   platform: "rebuilt",
@@ -80,6 +82,8 @@ const CHOICES = {
   dnsServers: "dns",
   dropCIDRs: "dropCidr",
   dropInternalAccess: "dropInternalAccess",
+  ipv6DropInbound: "ipv6DropInbound",
+  ipv6AllowGaps: "ipv6AllowGap",
   manageIptables: "manageIptables",
   makeDefault: "makeDefault",
 } as const satisfies Record<Copied<typeof POOL_PARTS>, keyof Config>;

@@ -14,8 +14,8 @@ const SERVING =
 /** Parts that only some nodes or commands use. Each megabyte of the cache adds about 10 ms to every start. */
 const OPTIONAL = [
   /\/core\/(cluster|ipam|fsck)\//,
-  /\/broker\/(cluster|moves|kubernetes|dhcp6|offline|web)\//,
-  /\/broker\/start\/(member|moves|own-moves|move-ports|kubernetes|cluster-ipv6|ipv6-vms)\./,
+  /\/broker\/(cluster|moves|kubernetes|dhcp6|ipv6|offline|web)\//,
+  /\/broker\/start\/(member|moves|own-moves|move-ports|kubernetes|cluster-ipv6|ipv6-node|ipv6-vms)\./,
   /\/broker\/addresses\/(?!admission|owner|served-addresses)/,
 ];
 const isServing = (source: string): boolean =>

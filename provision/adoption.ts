@@ -4,7 +4,7 @@ import { capabilitiesOf } from "#core/platforms.ts";
 import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
 import { type AddressSources, adoptedAddresses } from "./adopted-addresses.ts";
 import { type PoolRequest, settingsOf } from "./goal.ts";
-import { refuseIpv6Prefix } from "./ipv6-prefix.ts";
+import { enclosingIpv6Network, refuseIpv6Prefix } from "./ipv6-prefix.ts";
 import type { LocalFacts } from "./local-facts.ts";
 import {
   LISTED_LIMIT,
@@ -91,6 +91,7 @@ export function planAdoption(
     warnings: [
       ...warningsOf(request, pool),
       ...enclosingNetworks(subnet, request, facts),
+      ...enclosingIpv6Network(pool),
       ...(cloud ? [] : defaultNetworks(subnet)),
       ...warnings,
     ],

@@ -27,6 +27,8 @@ export interface PoolRequest {
   readonly gateway?: string | undefined;
   /** CIDR notation; any other word removes the recorded prefix. */
   readonly ipv6Prefix?: string | undefined;
+  readonly ipv6DropInbound?: boolean | undefined;
+  readonly ipv6AllowGap?: readonly string[] | undefined;
   /** `auto`: all of the subnet, and further blocks when they are needed. */
   readonly poolSize?: number | "auto" | undefined;
   readonly bridge: string;
@@ -97,6 +99,10 @@ function prefixSetting({ ipv6Prefix }: PoolRequest): Pick<PoolSettings, "ipv6Pre
 
 export const settingsOf = (request: PoolRequest): PoolSettings => ({
   ...prefixSetting(request),
+  ...(request.ipv6DropInbound !== undefined && { ipv6DropInbound: request.ipv6DropInbound }),
+  ...(request.ipv6AllowGap && {
+    ipv6AllowGaps: request.ipv6AllowGap.filter((gap) => gap !== "none"),
+  }),
   dnsServers: request.dns.flatMap((text) =>
     text === HOST_RESOLVERS ? text : (parseIp(text) ?? []),
   ),

@@ -26,6 +26,9 @@ export interface PoolSettings {
   readonly makeDefault?: true;
   /** Absent: the recorded prefix stays. Undefined: it is removed. */
   readonly ipv6Prefix?: string | undefined;
+  /** Absent: the recorded value stays. */
+  readonly ipv6DropInbound?: boolean;
+  readonly ipv6AllowGaps?: readonly string[];
 }
 
 export interface InitInput extends ProvisioningRun {

@@ -2,8 +2,10 @@
 
 import { existsSync, readFileSync } from "node:fs";
 import { type Ip, ipFromNumber } from "#core/address/address.ts";
-import { containsIp, formatPrefix, overlaps, parsePrefix, prefixOf } from "#core/address/prefix.ts";
+import { containsIp, formatPrefix, overlaps, parsePrefix } from "#core/address/prefix.ts";
+import { clashes, freePart, isOnLink } from "#core/address/uplink-prefix.ts";
 import { isCloud } from "#core/platforms.ts";
+import { readIpv6Routes } from "#state/ipv6-routes.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { ipv6Fault } from "#state/pool-ipv6.ts";
 import { refuse } from "./node-subnet.ts";
@@ -13,7 +15,7 @@ const DISABLED = "/proc/sys/net/ipv6/conf/all/disable_ipv6";
 
 /** Throws `invalid-config`. `before` is the prefix that pool.json has now. */
 export function refuseIpv6Prefix(
-  pool: Parameters<typeof ipv6Fault>[0],
+  pool: Parameters<typeof ipv6Fault>[0] & Partial<Pick<PoolFile, "primaryNIC">>,
   before: PoolFile["ipv6Prefix"],
   bridge: string,
 ): void {
@@ -28,17 +30,41 @@ export function refuseIpv6Prefix(
       `${named} overlaps the present one, ${before}: a new holder could get the address of a running one`,
       "give a prefix outside the present one",
     );
-  for (const { nic, ip, length } of hostAddresses()) {
-    // A cloud routes a part of the interface's own network to the node.
-    const clashes = isCloud(pool.platform)
-      ? containsIp(prefix, ip)
-      : overlaps(prefix, prefixOf(ip, length));
-    if (clashes && nic !== bridge)
-      throw refuse(
-        `${named} overlaps ${ip}/${length}, which is in use on ${nic}`,
-        "give a prefix that no interface of this machine is in, for example a private one such as fd00:77::/64",
-      );
+  for (const address of hostAddresses()) {
+    const { nic, ip, length } = address;
+    const isUplink = isCloud(pool.platform) || nic === pool.primaryNIC;
+    if (nic === bridge || !clashes(prefix, address, isUplink)) continue;
+    throw refuse(
+      `${named} overlaps ${ip}/${length}, which is in use on ${nic}`,
+      nic === pool.primaryNIC && !isCloud(pool.platform)
+        ? `give a free part of that network, for example ${formatPrefix(freePart(ip))}, or a private prefix such as fd00:77::/64`
+        : "give a prefix that no interface of this machine is in, for example a private one such as fd00:77::/64",
+    );
   }
+  const router = readIpv6Routes().find(
+    ({ destination, via }) => destination.length === 0 && containsIp(prefix, via),
+  )?.via;
+  if (router !== undefined)
+    throw refuse(
+      `${named} contains ${router}, this machine's router`,
+      `give a free part of that network, for example ${formatPrefix(freePart(router))}`,
+    );
+}
+
+/** Not refused, because a rented server has no other addresses. */
+export function enclosingIpv6Network({
+  ipv6Prefix = "",
+  platform,
+  primaryNIC,
+}: PoolFile): readonly string[] {
+  const prefix = parsePrefix(ipv6Prefix);
+  if (prefix === undefined || isCloud(platform)) return [];
+  const own = hostAddresses().find((one) => one.nic === primaryNIC && isOnLink(prefix, one));
+  return own === undefined
+    ? []
+    : [
+        `${ipv6Prefix} is inside the network of ${own.ip}/${own.length} on ${primaryNIC}, so the node answers for its guests there. Make sure that no other host uses these addresses`,
+      ];
 }
 
 /** Unlike `os.networkInterfaces`, the table includes links that are down. */

@@ -17,6 +17,8 @@ const names = [
   "subnet",
   "gateway",
   "ipv6Prefix",
+  "ipv6DropInbound",
+  "ipv6AllowGaps",
   "primaryNIC",
   "secondaryNICs",
   "eniIDs",

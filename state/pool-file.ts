@@ -32,6 +32,9 @@ export interface PoolFile {
   readonly gateway: Ip;
   /** CIDR notation; absent: IPv6 is off. Older releases keep the key and ignore it. */
   readonly ipv6Prefix?: string | undefined;
+  readonly ipv6DropInbound?: boolean | undefined;
+  /** The values of `ipv6-allow-gap`. */
+  readonly ipv6AllowGaps?: readonly string[] | undefined;
   readonly primaryNIC: string;
   readonly secondaryNICs: readonly string[];
   /** The pool's addresses; `undefined`: every address of the subnet (platform `local` only). */
@@ -165,6 +168,8 @@ const schema = z.object({
   manageIptables: z.optional(z.boolean()),
   makeDefault: z.optional(z.boolean()),
   ipv6Prefix: z.optional(ipv6Prefix),
+  ipv6DropInbound: z.optional(z.boolean()),
+  ipv6AllowGaps: z.optional(z.array(z.string())),
 });
 export const knownKeys: ReadonlySet<string> = new Set(Object.keys(schema.shape));
 const normalizeKeys = keyNormalizer(knownKeys);

@@ -210,6 +210,8 @@ const listOf = (file: PoolFile): string =>
     file.blocks,
     file.away,
     file.ipv6Prefix,
+    file.ipv6DropInbound,
+    file.ipv6AllowGaps,
     provisioningOf(file)?.attachments,
   ]);
 

@@ -119,9 +119,19 @@ export class ServedAddresses {
     this.#update();
   }
 
-  /** Another subnet or gateway takes a restart. */
-  #withAddressesOf({ ips, blocks, away, extra, ipv6Prefix }: PoolFile): PoolFile {
-    return { ...this.#listed, ips, blocks, away, extra, ipv6Prefix };
+  /** Another subnet or gateway takes a restart. A prefix must not come into force before the setting that closes it. */
+  #withAddressesOf(file: PoolFile): PoolFile {
+    const { ips, blocks, away, extra, ipv6Prefix, ipv6DropInbound, ipv6AllowGaps } = file;
+    return {
+      ...this.#listed,
+      ips,
+      blocks,
+      away,
+      extra,
+      ipv6Prefix,
+      ipv6DropInbound,
+      ipv6AllowGaps,
+    };
   }
 
   #update(): void {

@@ -30,6 +30,7 @@ const MANAGED_AND_OTHER = 0xc0;
 const ON_LINK = 0x80;
 /** The flags R and S. A proxy does not override the answer of the address's holder (RFC 4861 7.2.8). */
 const ROUTER_AND_SOLICITED = 0xc0;
+const OVERRIDE = 0x20;
 /** In seconds, and the longest possible (RFC 8319): VMs keep their routes while the broker is stopped. */
 const LIFETIME = 0xffff;
 const ALL_NODES: Station = {
@@ -74,13 +75,20 @@ export function routerAdvertisement(router: Station, content: Advertisement): Bu
 }
 
 /** Tells the VM to send its packets for `target` to the router. */
-export function proxyAdvertisement(router: Station, vm: Station, target: Ip): Buffer {
+export const proxyAdvertisement = (router: Station, vm: Station, target: Ip): Buffer =>
+  neighbourAdvertisement(router, vm, target, ROUTER_AND_SOLICITED);
+
+/** Replaces the MAC that the link's other nodes have cached for the address (RFC 4861 7.2.6). */
+export const overrideAdvertisement = (owner: Station): Buffer =>
+  neighbourAdvertisement(owner, ALL_NODES, owner.ip, OVERRIDE);
+
+function neighbourAdvertisement(from: Station, to: Station, target: Ip, flags: number): Buffer {
   const message = Buffer.concat([
-    Buffer.of(type.neighbourAdvertisement, 0, 0, 0, ROUTER_AND_SOLICITED, 0, 0, 0),
+    Buffer.of(type.neighbourAdvertisement, 0, 0, 0, flags, 0, 0, 0),
     addressBytes(target),
-    optionOf(option.targetMac, macToBytes(router.mac)),
+    optionOf(option.targetMac, macToBytes(from.mac)),
   ]);
-  return writeFrame(router, vm, ICMPV6, message);
+  return writeFrame(from, to, ICMPV6, message);
 }
 
 /**

@@ -5,13 +5,14 @@ import { complement, sum } from "#broker/dhcp/checksum.ts";
 
 export const ETHERTYPE_IPV6 = 0x86dd;
 export const ICMPV6 = 58;
+export const TCP = 6;
 export const UDP = 17;
 /** Proves that no router has forwarded the packet (RFC 4861 3.1). */
 export const LINK_HOP_LIMIT = 255;
 export const ADDRESS_BYTES = 16;
 const ETHERNET_HEADER = 14;
-const HEADER = 40;
-const CHECKSUM_AT = { [ICMPV6]: 2, [UDP]: 6 };
+export const HEADER = 40;
+const CHECKSUM_AT = { [ICMPV6]: 2, [TCP]: 16, [UDP]: 6 };
 
 export interface Packet {
   readonly source: Ip;
@@ -39,11 +40,11 @@ export function readPacket(bytes: Buffer): Packet | undefined {
   };
 }
 
-/** `payload` starts at the ICMPv6 or UDP header, whose checksum is zero. */
+/** `payload` starts at the ICMPv6, TCP or UDP header, whose checksum is zero. */
 export function writeFrame(
   from: Station,
   to: Station,
-  protocol: typeof ICMPV6 | typeof UDP,
+  protocol: keyof typeof CHECKSUM_AT,
   payload: Uint8Array,
 ): Buffer {
   const frame = Buffer.concat([
@@ -65,6 +66,10 @@ export function writeFrame(
   );
   return frame;
 }
+
+/** For a packet that may be cut short. */
+export const readSource = (bytes: Buffer): Ip | undefined =>
+  bytes.length < HEADER ? undefined : readAddress(bytes, 8);
 
 export const readAddress = (bytes: Buffer, at: number): Ip =>
   ipFromNumber(6, BigInt(`0x${bytes.toString("hex", at, at + ADDRESS_BYTES)}`));

@@ -37,6 +37,8 @@ export class Router {
   readonly #buckets = new TokenBuckets(PER_GUEST);
   /** The port and its epoch in which each present MAC was greeted. */
   readonly #greeted = new Map<Mac, string>();
+  /** These ports got an advertisement, and need each change, even if they have no lease. */
+  readonly #reached = new Set<number>();
   #content: Advertisement | undefined;
   #advertised = { text: "", at: 0 };
 
@@ -44,18 +46,23 @@ export class Router {
     this.#options = options;
   }
 
-  /** Call it every few seconds. It advertises to all VMs if anything has changed, or the period has passed. */
-  async update(content: Advertisement): Promise<void> {
+  /** Call it every few seconds. It advertises to all VMs if anything has changed, or the period has passed. Undefined ends that. */
+  async update(content: Advertisement | undefined): Promise<void> {
     const { bridge, now } = this.#options;
+    this.#content = content;
+    for (const port of this.#reached) if (!bridge.links.get(port)) this.#reached.delete(port);
+    if (content === undefined) return;
     const { prefix, mtu, hasDefaultRoute } = content;
     const mac = bridge.links.bridge?.mac;
     const text = [prefix && formatPrefix(prefix), mtu, hasDefaultRoute, mac].join();
-    const isDue = prefix !== undefined && now() - this.#advertised.at >= PERIOD;
-    this.#content = content;
+    const isDue = now() - this.#advertised.at >= PERIOD;
     if (text === this.#advertised.text && !isDue) return;
     this.#advertised = { text, at: now() };
     for (const { index } of bridge.links.all())
-      if (bridge.table.isOccupied(index) && bridge.table.macsOn(index).size > 0)
+      if (
+        this.#reached.has(index) ||
+        (bridge.table.isOccupied(index) && bridge.table.macsOn(index).size > 0)
+      )
         await this.#advertise(index);
   }
 
@@ -65,7 +72,7 @@ export class Router {
     const port = table.presentOn(mac);
     if (port === undefined) return void this.#greeted.delete(mac);
     const place = `${port} ${table.facts(port)?.epoch}`;
-    if (this.#greeted.get(mac) === place || this.#content?.prefix === undefined) return;
+    if (this.#greeted.get(mac) === place || this.#content === undefined) return;
     this.#greeted.set(mac, place);
     await this.#advertise(port);
   }
@@ -92,6 +99,7 @@ export class Router {
     if (await this.#isOfPod(port)) return;
     const [content, mac] = [this.#content, bridge.links.bridge?.mac];
     if (content === undefined || mac === undefined) return;
+    this.#reached.add(port);
     // The bridge drops a frame that is too large for the port, and sends no ICMP error.
     const mtu = Math.min(content.mtu, portMtu(port) ?? Infinity);
     send(port, routerAdvertisement({ mac, ip: LINK_LOCAL_ROUTER }, { ...content, mtu }));

@@ -32,6 +32,8 @@ export interface Dhcp6ServerOptions {
   readonly leasing: VmLeasing;
   /** The IPv4 address that the MAC holds. */
   readonly addressOf: (mac: Mac) => Ip | undefined;
+  /** Whether the VM may be between two nodes. `ip` is the address whose twin it uses; undefined if that is none of this node's. */
+  readonly isMoving?: (mac: Mac, ip: Ip | undefined) => boolean;
   readonly send: (client: Client, datagram: Buffer) => void;
   readonly tally: Tally;
   readonly now: () => Millis;
@@ -116,6 +118,10 @@ export class Dhcp6Server {
     const { type, rapidCommit, hostName } = request;
     const named = request.association?.addresses ?? [];
     const [requested] = named.flatMap((twin) => ipv4OfTwin(prefix, twin, subnets) ?? []);
+    // A client without an answer keeps its address and asks again. Any answer here would end that address.
+    const isUsed = named.length > 0 && ["renew", "rebind", "confirm"].includes(type);
+    if (isUsed && this.#options.isMoving?.(mac, requested) === true)
+      return { kind: "drop", reason: "unbound", why: `${named[0]} is on another node` };
     const sender = { mac, ipv6: true, ...(hostName && { guest: { hostname: hostName } }) };
     const offer = await leasing.offer({ ...sender, ...(requested && { requested }) }, port);
     if (offer.kind !== "offer") return { kind: "drop", reason: OFFER_DROPS[offer.kind] };

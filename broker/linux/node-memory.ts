@@ -27,6 +27,10 @@ const schema = z.object({
   ),
   newTables: z.catch(z.array(z.unknown()), []),
   ipv6Tables: z.optional(z.unknown()),
+  ipv6Prefixes: z.catch(
+    z.array(z.object({ prefix: z.string(), until: z.optional(z.number()) })),
+    [],
+  ),
 });
 
 /**
@@ -48,11 +52,11 @@ export function openNodeMemory(path: string, bootId: string, health?: Warnings):
     load: () => memory ?? nothing,
     save(next) {
       try {
-        const { sysctls, takenOver, newTables, ipv6Tables } = next;
+        const { sysctls, takenOver, newTables, ipv6Tables, ipv6Prefixes } = next;
         const empty =
           Object.keys(sysctls).length === 0 &&
           takenOver === undefined &&
-          (newTables ?? ipv6Tables) === undefined;
+          (newTables ?? ipv6Tables ?? ipv6Prefixes) === undefined;
         if (empty) rmSync(path, { force: true });
         else replace(path, `${JSON.stringify(next, null, 2)}\n`);
       } catch (thrown) {
@@ -68,7 +72,7 @@ function read(path: string): NodeMemory | undefined {
   if (text === undefined) return undefined;
   const { data } = z.safeParse(schema, parseJson(text));
   if (data === undefined) throw new Error("it is not what the broker writes");
-  const { bootId, takenOver, newTables, ipv6Tables } = data;
+  const { bootId, takenOver, newTables, ipv6Tables, ipv6Prefixes } = data;
   const sysctls: Record<string, string> = {};
   for (const [key, old] of Object.entries(data.sysctls))
     if (isSettingName(key) && typeof old === "string") sysctls[key] = old;
@@ -81,6 +85,7 @@ function read(path: string): NodeMemory | undefined {
       takenOver: { index: takenOver.index, mtu: takenOver.mtu, ...(mac && { mac }) },
     }),
     ...(known.length > 0 && { newTables: known }),
+    ...(ipv6Prefixes.length > 0 && { ipv6Prefixes }),
     ...(Array.isArray(ipv6Tables) && {
       ipv6Tables: NODE_TABLES.filter((table) => ipv6Tables.includes(table)),
     }),

@@ -36,13 +36,15 @@ export function openNodePorts(netlink: Netlink, memoryPath: string, health?: War
   };
 }
 
+/** Changes of the guards' set elements, which come from `setsPort`, do not count. */
+export const countRuleChanges = (setsPort?: number): ChangeCount =>
+  countChanges({ protocol: protocol.netfilter, groups: NFTABLES }, setsPort);
+
 /** The same for whoever looks again and again: what the kernel tells of is read again only when it did. */
 export function rememberNodePorts(ports: NodePorts, setsPort?: number): NodePorts & Disposable {
   using undo = new DisposableStack();
   const links = undo.use(countChanges({ protocol: protocol.route, groups: LINKS }));
-  const rules = undo.use(
-    countChanges({ protocol: protocol.netfilter, groups: NFTABLES }, setsPort),
-  );
+  const rules = undo.use(countRuleChanges(setsPort));
   const held = undo.move();
   const remembered = (firewall: NodeFirewall, family: Family): NodeFirewall => ({
     ...firewall,

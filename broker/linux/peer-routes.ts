@@ -145,7 +145,7 @@ export function openPeerRoutePort(
       return (await netlink.request(changes)).flatMap((error) => error ?? []);
     },
     echo: sendEchoes,
-    proxy: proxyKeeper(netlink),
+    proxy: proxyKeeper(netlink, family),
     async apply({ set, remove }) {
       const answers = await netlink.request([
         ...set.map((route) => request("set", route)),

@@ -1,6 +1,6 @@
-// Proxy neighbour entries: the kernel answers ARP on an uplink for an address that it routes to the bridge.
+// Proxy neighbour entries: the kernel answers ARP or neighbour solicitations on an uplink for an address that it routes to the bridge.
 
-import type { Ip } from "#core/address/address.ts";
+import type { Family, Ip } from "#core/address/address.ts";
 import type { PeerRoutePort } from "#broker/peers/peer-routes.ts";
 import { openLinks } from "./links.ts";
 import {
@@ -25,9 +25,9 @@ type Entry = { readonly ip: Ip; readonly link: number };
 
 /** Entries of other owners stay as they are. */
 export const proxyKeeper =
-  (netlink: Netlink): PeerRoutePort["proxy"] =>
+  (netlink: Netlink, family: Family): PeerRoutePort["proxy"] =>
   async (ips, nics) => {
-    const everyProxy = everyEntry(4).fill(PROXY, FLAGS, FLAGS + 1);
+    const everyProxy = everyEntry(family).fill(PROXY, FLAGS, FLAGS + 1);
     const standing = await netlink.dump(messageType.getNeighbour, everyProxy, readNeighbour);
     const links = ips.length === 0 ? [] : await openLinks(netlink).observe();
     const wanted = links

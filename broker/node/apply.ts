@@ -102,7 +102,8 @@ async function makeSteps(
       made.push(step);
     } catch (thrown) {
       problems.push({ item: itemOf(step), error: toBrokerError(thrown) });
-      closed ||= dropsOf(step) === "missing";
+      // The switch stops only IPv4.
+      closed ||= dropsOf(step) === "missing" && "family" in step && step.family === 4;
     }
   };
   for (const step of steps) if (!closed || !opensForwarding(step, network.bridge)) await make(step);
@@ -192,7 +193,8 @@ async function look(
   const exemptsBridged =
     rules !== undefined && mustExemptBridged(name, links, rules, ports.sysctls);
   const desired = exemptsBridged ? desiredDualStack({ ...network, exemptsBridged }, host) : planned;
-  const hasIpv6 = network.ipv6Prefix !== undefined;
+  const hasIpv6 =
+    network.ipv6Prefix !== undefined || desired.chains.some(({ family }) => family === 6);
   const sysctl = (key: string) => ports.sysctls.read(key);
   return {
     steps: diffNode(desired, {

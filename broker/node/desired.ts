@@ -55,8 +55,10 @@ export interface NodeNetwork extends BridgeBlocks {
   readonly masqueradesIpv6?: boolean | undefined;
   /** The node has a prefix that it cannot serve safely, so the bridge takes no IPv6. */
   readonly refusesIpv6?: boolean;
-  /** Ranges that the uplink's router sends here as a whole. */
-  readonly routedHere?: readonly Prefix[];
+  /** Over IPv6, only replies and the cluster's traffic come in from outside. */
+  readonly dropsIpv6Inbound?: boolean | undefined;
+  /** The IPv6 addresses and blocks of the cluster's other nodes. */
+  readonly ipv6Nodes?: { readonly addresses: readonly Ip[]; readonly blocks: readonly Prefix[] };
 }
 
 export interface DesiredChain {
@@ -234,8 +236,7 @@ function dropRules(network: NodeNetwork): readonly string[] {
   const { bridge, primaryNic } = network;
   const drops = [...network.dropCidrs, ...internalRanges(network)];
   // What comes for an address that nobody holds would go back to where it came from, and come again.
-  const returning =
-    primaryNic === undefined ? [] : [...sharedSubnets(network), ...(network.routedHere ?? [])];
+  const returning = primaryNic === undefined ? [] : sharedSubnets(network);
   return [
     ...ofFamily(network, drops).map((cidr) => `${destination(cidr)}-i ${bridge} -j DROP`),
     ...returning.map((cidr) => `${destination(cidr)}-i ${primaryNic} -o ${primaryNic} -j DROP`),

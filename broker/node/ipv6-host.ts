@@ -1,7 +1,8 @@
 // What the IPv6 set-up must know of the host, and what on the host keeps IPv6 from working.
 
-import { containsIp, formatPrefix, overlaps, prefixOf } from "#core/address/prefix.ts";
+import { formatPrefix } from "#core/address/prefix.ts";
 import { twinOf } from "#core/address/twin.ts";
+import { clashes, isOnLink } from "#core/address/uplink-prefix.ts";
 import { BrokerError } from "#core/errors.ts";
 import { isCloud } from "#core/platforms.ts";
 import { type NodeNetwork, advertisementsKey } from "./desired.ts";
@@ -40,7 +41,8 @@ export async function readIpv6Host(
   const { ipv6Prefix, bridge, manageIptables } = network;
   const memory = ports.memory.load();
   const wasSetUp = memory.ipv6Tables !== undefined;
-  if (ipv6Prefix === undefined) return { wasSetUp };
+  if (ipv6Prefix === undefined)
+    return { wasSetUp, lacksIpv6: ports.sysctls.read(ipv6OffKey("all")) === undefined };
   // An interface that forwards already has ignored advertisements before us.
   const listens = (nic: string): boolean =>
     advertisementsKey(nic) in memory.sysctls || ports.sysctls.read(ipv6ForwardingKey(nic)) === "0";
@@ -50,20 +52,36 @@ export async function readIpv6Host(
   const sender = { bridge, guest: twinOf(ipv6Prefix, someGuest(network)) };
   return {
     wasSetUp,
+    onLinkNic: onLinkUplink(network, links)?.name,
     autoconfigured: ["default", ...nics].filter(listens),
     exitNics: manageIptables ? await exitNics(sender, links, ports.ipv6.routing) : [],
   };
 }
 
-/** A cloud routes a part of the uplink's own network to the node. */
+/** The uplink, if its router asks for each address of the prefix. A cloud routes the prefix without asking. */
+export const onLinkUplink = (
+  {
+    ipv6Prefix: prefix,
+    platform,
+    primaryNic,
+  }: Pick<NodeNetwork, "ipv6Prefix" | "platform" | "primaryNic">,
+  links: readonly NodeLink[],
+): NodeLink | undefined =>
+  prefix === undefined || isCloud(platform)
+    ? undefined
+    : links.find(
+        ({ name, addresses }) =>
+          name === primaryNic && addresses.some((one) => isOnLink(prefix, one)),
+      );
+
 export function prefixOverlaps(
-  { ipv6Prefix: prefix, bridge, platform }: NodeNetwork,
+  { ipv6Prefix: prefix, bridge, platform, primaryNic }: NodeNetwork,
   links: readonly NodeLink[],
 ): readonly NodeProblem[] {
   if (prefix === undefined) return [];
   return links.flatMap(({ name, addresses }) => {
-    const other = addresses.find(({ ip, length }) =>
-      isCloud(platform) ? containsIp(prefix, ip) : overlaps(prefix, prefixOf(ip, length)),
+    const other = addresses.find((one) =>
+      clashes(prefix, one, isCloud(platform) || name === primaryNic),
     );
     if (other === undefined || name === bridge) return [];
     const error = new BrokerError(

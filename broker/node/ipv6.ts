@@ -22,11 +22,11 @@ import {
   type DesiredNode,
   type NodeNetwork,
   advertisementsKey,
-  chainsOf,
   desiredNode,
   gatewayIn,
   neighbourLimits,
 } from "./desired.ts";
+import { ipv6Chains, linkLocalDrops } from "./ipv6-chains.ts";
 import type { DesiredSysctl } from "./machine.ts";
 
 /** Unlike IPv4, the kernel has no switch for one interface: its own key only marks the node as a router there. */
@@ -43,6 +43,10 @@ export interface Ipv6Host {
   readonly autoconfigured?: readonly string[];
   /** An earlier set-up of this boot had a prefix, so its rules may stand. */
   readonly wasSetUp?: boolean;
+  /** The kernel has no IPv6. */
+  readonly lacksIpv6?: boolean;
+  /** The uplink whose network contains the prefix. */
+  readonly onLinkNic?: string | undefined;
 }
 
 /** The desired state of both families. */
@@ -50,8 +54,10 @@ export function desiredDualStack(network: NodeNetwork, host: Ipv6Host = {}): Des
   const ipv4 = desiredNode(network);
   const { ipv6Prefix, bridge } = network;
   if (ipv6Prefix === undefined) {
-    const removed = host.wasSetUp === true ? ipv4.chains.map(asIpv6Removal) : [];
-    return { ...ipv4, chains: [...ipv4.chains, ...removed] };
+    const rules = host.lacksIpv6 === true ? [] : linkLocalDrops(network);
+    const own = ipv4.chains.map((chain) => asIpv6(chain, chain.table === "mangle" ? rules : []));
+    const chains = own.filter((chain) => host.wasSetUp === true || chain.rules.length > 0);
+    return { ...ipv4, chains: [...ipv4.chains, ...chains] };
   }
   const twins = { ...twinNetwork(network, ipv6Prefix), exitNics: host.exitNics ?? [] };
   const exactly = (key: string, value: number): DesiredSysctl => ({ key, value, rule: "exactly" });
@@ -76,18 +82,25 @@ export function desiredDualStack(network: NodeNetwork, host: Ipv6Host = {}): Des
         value: 2,
         rule: "if-on",
       })),
+      ...(host.onLinkNic === undefined ? [] : proxySysctls(host.onLinkNic)),
       exactly(ipv6ForwardingKey(), 1),
       exactly(ipv6ForwardingKey(bridge), 1),
       ...neighbourLimits(6),
     ],
-    chains: network.manageIptables ? [...ipv4.chains, ...chainsOf(twins)] : [],
+    chains: network.manageIptables ? [...ipv4.chains, ...ipv6Chains(twins, ipv6Prefix)] : [],
   };
 }
 
-const asIpv6Removal = (chain: DesiredChain): DesiredChain => ({
+/** The kernel answers a router's unicast probe only with the setting for `all`. By default it waits up to 0.8 s to answer. */
+export const proxySysctls = (nic: string): readonly DesiredSysctl[] => [
+  { key: "net/ipv6/conf/all/proxy_ndp", value: 1, rule: "exactly" },
+  { key: `net/ipv6/neigh/${nic}/proxy_delay`, value: 0, rule: "exactly" },
+];
+
+const asIpv6 = (chain: DesiredChain, rules: readonly string[]): DesiredChain => ({
   ...chain,
   family: 6,
-  rules: [],
+  rules,
   replaces: () => false,
 });
 
@@ -100,9 +113,6 @@ function twinNetwork(network: NodeNetwork, prefix: Prefix): NodeNetwork {
     isShared,
     ips: ips?.map((ip) => twinOf(prefix, ip)),
   });
-  const isSharedByCluster = clusterCidrs.some(
-    (range) => range.family === 6 && overlaps(range, prefix),
-  );
   const own = blocksOf(network).map(({ subnet }) => subnet);
   const all = [...own, ...clusterCidrs];
   const held = twinCollision(prefix, all) === undefined ? all : own;
@@ -117,8 +127,6 @@ function twinNetwork(network: NodeNetwork, prefix: Prefix): NodeNetwork {
     masquerade: network.masqueradesIpv6 ?? isPrivate(prefix),
     noMasqueradeCidrs: [...network.noMasqueradeCidrs, ...site],
     dropCidrs: [...network.dropCidrs, ...twinRanges(prefix, network.dropCidrs, held)],
-    // Only a small part of a routed prefix is on the bridge. The rest would go back to the router, and come again.
-    routedHere: isSharedByCluster || (isPrivate(prefix) && !isCloud(platform)) ? [] : [prefix],
   };
 }
 

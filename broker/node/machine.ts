@@ -2,6 +2,7 @@
 
 import type { Family, Ip, Mac } from "#core/address/address.ts";
 import type { DeleteFlows } from "#core/flow.ts";
+import type { UsedPrefix } from "./old-prefixes.ts";
 import type { ObservedRule, PolicyRule } from "./policy-rules.ts";
 import type { PortFlags, TableName } from "./port-kernel.ts";
 
@@ -124,6 +125,8 @@ export interface NodeMemory {
   readonly newTables?: readonly NodeTable[];
   /** The same for ip6tables. It is present, if only empty, once IPv6 was set up. */
   readonly ipv6Tables?: readonly NodeTable[];
+  /** The IPv6 prefix in force, and earlier ones that guests may still use. */
+  readonly ipv6Prefixes?: readonly UsedPrefix[];
 }
 export interface NodeMemoryFile {
   /** Empty values when nothing is remembered. */

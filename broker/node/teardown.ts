@@ -11,8 +11,9 @@ import {
 } from "./desired.ts";
 import { observeRules, readChain, removalText } from "./firewall-text.ts";
 import type { NodeProblem } from "./forward-problems.ts";
-import { desiredDualStack, ipv6ForwardingKey, ipv6OffKey } from "./ipv6.ts";
+import { desiredDualStack, ipv6ForwardingKey, ipv6OffKey, proxySysctls } from "./ipv6.ts";
 import { type NodeLink, type NodePorts, iptablesOf, portsOf } from "./machine.ts";
+import { OLD_PREFIX_TABLE } from "./old-prefixes.ts";
 import { describeRule, isOwnRule } from "./policy-rules.ts";
 import { GUARD_TABLES, REQUEST_TABLE, guardSets } from "./guard-sets.ts";
 import type { SetName } from "./port-kernel.ts";
@@ -164,7 +165,7 @@ function portsIn(listing: string, wanted: SetName): ReadonlySet<string | undefin
 
 async function tableRemovals({ tables }: NodePorts): Promise<readonly Removal[]> {
   const removals: Removal[] = [];
-  for (const table of GUARD_TABLES) {
+  for (const table of [...GUARD_TABLES, OLD_PREFIX_TABLE]) {
     if ((await tables.list(table)) === undefined) continue;
     const item = `remove the table ${table.table} of nftables' ${table.family} family`;
     removals.push({ item, make: () => tables.remove(table) });
@@ -254,7 +255,8 @@ function sysctlRemovals(
     .filter((key) => key.endsWith("/accept_ra") && key !== advertisementsKey(network.bridge))
     .map((key) => ({ key, value: 2 }));
   const ipv6 = [ipv6ForwardingKey(), ipv6OffKey(network.bridge)].map((key) => ({ key, value: 1 }));
-  const all = [...sysctls, ...bridgeSysctls, ...unchecked, closed, ...ipv6, ...raised];
+  const proxy = network.primaryNic === undefined ? [] : proxySysctls(network.primaryNic);
+  const all = [...sysctls, ...bridgeSysctls, ...unchecked, closed, ...ipv6, ...raised, ...proxy];
   const once = new Map(all.map((one) => [`${one.key} ${one.value}`, one]));
   return [...once.values()].flatMap(({ key, value }) => {
     const old = before[key];

@@ -48,6 +48,7 @@ export async function removeNode(config: Config, pool: PoolFile, extent?: Extent
     const refusals = [
       ...(await peers.apply({ set: [], remove: await peerRemovals(node) })),
       ...(await peers.proxy([], [])),
+      ...(await ipv6Peers.proxy([], [])),
       await sources.apply({ add: [], remove: await sourceRemovals(sources, extent) }),
       ...(await peers.announce([])),
       ...(await ipv6Peers.announce([])),

@@ -1,7 +1,13 @@
 // Splits the list of peers by family, and finds each peer's IPv6 next hop.
 
 import type { Family, Ip } from "#core/address/address.ts";
-import { type Prefix, containsIp } from "#core/address/prefix.ts";
+import {
+  type Prefix,
+  containsIp,
+  containsPrefix,
+  isSingle,
+  singlePrefix,
+} from "#core/address/prefix.ts";
 import type { HostPath, HostRouting, PeerList } from "#core/cluster/peer-routes.ts";
 
 export const only = (family: Family, prefixes: readonly Prefix[] = []): readonly Prefix[] =>
@@ -33,3 +39,25 @@ export function ipv6Peers(
   });
   return { list: { ...ipv6, peers: peers.filter(({ blocks }) => blocks.length > 0) }, paths };
 }
+
+/** The cluster's prefix may be a part of the uplink's network. That network then does not stand in the way of the peers' blocks. */
+export const apartFrom = ({ ranges }: PeerList, host: HostRouting): HostRouting => ({
+  ...host,
+  addresses: host.addresses.map((one) =>
+    ranges.some((range) => containsPrefix(one.network, range) && !containsIp(range, one.ip))
+      ? { ...one, network: singlePrefix(one.ip) }
+      : one,
+  ),
+});
+
+/** The other nodes as the IPv6 firewall rules need them. */
+export interface Ipv6Nodes {
+  readonly addresses: readonly Ip[];
+  /** Without single addresses, which lie in some node's block. */
+  readonly blocks: readonly Prefix[];
+}
+
+export const ipv6Nodes = ({ peers }: PeerList): Ipv6Nodes => ({
+  addresses: peers.flatMap(({ ipv6Address }) => ipv6Address ?? []),
+  blocks: peers.flatMap(({ blocks }) => only(6, blocks).filter((block) => !isSingle(block))),
+});

@@ -18,7 +18,7 @@ import { problemOf } from "#core/problems/table.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import { type Task, runTasks } from "#broker/task.ts";
 import type { Health } from "#broker/telemetry/health.ts";
-import { ipv6Peers, listOf, only } from "./families.ts";
+import { type Ipv6Nodes, apartFrom, ipv6Nodes, ipv6Peers, listOf, only } from "./families.ts";
 import { peerFileText, readPeerFile, writePeerFile } from "./peer-file.ts";
 import { isVirtual } from "./node-address.ts";
 import { type SendEchoes, createRouteProbes } from "./route-probes.ts";
@@ -68,7 +68,8 @@ export interface PeerRoutes extends Task {
   ranges(): readonly Prefix[];
   /** The interfaces that lead to other nodes. */
   nics(): readonly string[];
-  /** Sets the one listener for changes of {@link PeerRoutes.ranges} and {@link PeerRoutes.nics}. */
+  ipv6Nodes(): Ipv6Nodes;
+  /** Sets the one listener for changes of the three above. */
   onRanges(listener: () => void): void;
 }
 
@@ -109,6 +110,7 @@ export async function openPeerRoutes(
   let isKnown = stored !== "";
   let ranges: readonly Prefix[] = [];
   let nics: readonly string[] = [];
+  let nodes = ipv6Nodes(NO_PEERS);
   const probes = createRouteProbes(port.echo);
   const prober = createKeeper({
     name: "route probes",
@@ -127,7 +129,7 @@ export async function openPeerRoutes(
     const { list: peers, paths: onLink } = ipv6Peers(all, ipv4);
     const isWanted = peers.ranges.length + own.length > 0;
     if (ipv6Port === undefined || !(isWanted || mayHaveIpv6)) return undefined;
-    const host = await ipv6Port.observe();
+    const host = apartFrom(peers, await ipv6Port.observe());
     mayHaveIpv6 = isWanted || host.ours.length > 0;
     const distant = distantNodes(peers, host).filter((ip) => !onLink.has(ip));
     const paths = new Map([...onLink, ...(await ipv6Port.paths(distant))]);
@@ -161,10 +163,11 @@ export async function openPeerRoutes(
     const ipv6 = await planIpv6(all, only(6, served), host);
     const paths = await port.paths(distantNodes(peers, host));
     const plan = planPeerRoutes(peers, own, { ...host, paths });
-    const before = [ranges, nics];
+    const before = [ranges, nics, nodes];
+    nodes = ipv6Nodes(only(6, served).length > 0 ? all : NO_PEERS);
     ranges = [...guestRanges(peers, host), ...(ipv6?.ranges ?? [])];
     nics = [...new Set([...plan.nics, ...(ipv6?.nics ?? [])])];
-    if (!isDeepStrictEqual(before, [ranges, nics])) rangesChanged?.();
+    if (!isDeepStrictEqual(before, [ranges, nics, nodes])) rangesChanged?.();
     const reports = [
       ...unroutedReports([...plan.unrouted, ...(ipv6?.unrouted ?? [])]),
       ...host.addresses
@@ -210,6 +213,7 @@ export async function openPeerRoutes(
     isOff: () => isKnown && list === undefined,
     ranges: () => ranges,
     nics: () => nics,
+    ipv6Nodes: () => nodes,
     onRanges: (listener) => void (rangesChanged = listener),
     set(next) {
       [list, isKnown] = [next, true];

@@ -39,6 +39,7 @@ export function nodeNetworkOf(
     guestIsolation: config.guestIsolation ?? false,
     manageIptables: managesIptables(file, config),
     ipv6Prefix: ipv6PrefixOf(file),
+    dropsIpv6Inbound: file.ipv6DropInbound,
     masqueradesIpv6: config.ipv6Masquerade,
   };
 }

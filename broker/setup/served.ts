@@ -25,7 +25,15 @@ import { ipv6Fault } from "#state/pool-ipv6.ts";
 import { readServedPool } from "./node-pool.ts";
 import { RELOADED, poolFileChanges } from "./pool-file-changes.ts";
 
-const ADDRESSES = ["ips", "blocks", "away", "extra", "ipv6Prefix"] as const;
+const ADDRESSES = [
+  "ips",
+  "blocks",
+  "away",
+  "extra",
+  "ipv6Prefix",
+  "ipv6DropInbound",
+  "ipv6AllowGaps",
+] as const;
 
 export interface Served {
   /** To be read at each use: a reload replaces both. */

@@ -1,7 +1,6 @@
 // Opens DHCP on the bridge: the server, its socket, and the tasks that watch both.
 
 import { trustedHostName } from "#core/ledger/vm-hosts.ts";
-import { ipv6PrefixOf } from "#state/pool-ipv6.ts";
 import { type DhcpServer, type VmLeasing, createDhcpServer } from "#broker/dhcp/server.ts";
 import { dhcpRequest } from "#broker/firewall/paths.ts";
 import { createLostRequests } from "#broker/guards/lost-requests.ts";
@@ -16,8 +15,8 @@ import { openPortMtus } from "#broker/linux/port-mtu.ts";
 import { followDhcpSettings } from "#broker/setup/dhcp-settings.ts";
 import { gatewayOf } from "#broker/setup/node-pool.ts";
 import { createDhcpKeeper } from "#broker/setup/socket-keeper.ts";
-import { type Task, after } from "#broker/task.ts";
-import type { SharedWithIpv4 } from "./ipv6-vms.ts";
+import type { Task } from "#broker/task.ts";
+import { type Ipv6, wireIpv6 } from "./ipv6.ts";
 import type { Network } from "./network.ts";
 import type { Host } from "./open.ts";
 
@@ -26,15 +25,13 @@ export interface Dhcp {
   /** Opens the socket again on a new bridge. */
   readonly keeper: Keeper;
   readonly rogues: RogueWatch;
+  readonly ipv6: Ipv6;
   readonly tasks: readonly Task[];
 }
 
-export async function openDhcp(
-  host: Host,
-  { poolFile, mtu }: Network,
-  leasing: VmLeasing,
-): Promise<Dhcp> {
+export async function openDhcp(host: Host, network: Network, leasing: VmLeasing): Promise<Dhcp> {
   const { config, clock, telemetry, health, services, served, opened } = host;
+  const { poolFile, mtu } = network;
   const { bridge, dhcpAllowRelay: allowRelay } = config;
   const { effects, guards, trouble } = services;
   const settings = opened.use(followDhcpSettings({ served, mtu, health }));
@@ -92,22 +89,6 @@ export async function openDhcp(
     log: telemetry.log,
     trouble,
   });
-  const ipv6 = ipv6Task(host, { leasing, tally: server.counters, settings, portMtu });
-  return { server, keeper, rogues, tasks: [rogues, keeper, lost, ipv6] };
-}
-
-/** Waits until the node has an IPv6 prefix. */
-function ipv6Task(host: Host, shared: SharedWithIpv4): Task {
-  const { promise: hasPrefix, resolve } = Promise.withResolvers<void>();
-  function check(): void {
-    if (ipv6PrefixOf(host.served.recorded) !== undefined) resolve();
-  }
-  host.served.onChange(check);
-  check();
-  return after(hasPrefix, {
-    name: "IPv6 for VMs",
-    async run(signal) {
-      if (!signal.aborted) await (await import("./ipv6-vms.ts")).serveIpv6(host, shared, signal);
-    },
-  });
+  const ipv6 = wireIpv6(host, network, { leasing, tally: server.counters, settings, portMtu });
+  return { server, keeper, rogues, ipv6, tasks: [rogues, keeper, lost, ipv6] };
 }

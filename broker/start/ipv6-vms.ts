@@ -1,21 +1,22 @@
-// Serves IPv6 to VMs: the router and the DHCPv6 server, on the frames that the guards log. It is loaded once the node has a prefix.
+// Serves IPv6 to VMs: the router and the DHCPv6 server, on the frames that the guards log.
 
-import { type Ip, ipFamily, parseIp } from "#core/address/address.ts";
+import { type Ip, type Mac, ipFamily, parseIp } from "#core/address/address.ts";
 import { LINK_LOCAL_ROUTER } from "#core/address/twin.ts";
 import { addressOfGuest } from "#core/decide/vm.ts";
 import { HOST_RESOLVERS } from "#core/dhcp-values.ts";
+import { isServed } from "#core/ledger/static-hosts.ts";
 import { problemOf } from "#core/problems/table.ts";
 import { SECOND } from "#core/time.ts";
 import { ipv6PrefixOf } from "#state/pool-ipv6.ts";
 import type { Tally } from "#broker/dhcp/counters.ts";
 import type { VmLeasing } from "#broker/dhcp/server.ts";
 import type { DhcpSettings } from "#broker/dhcp/settings.ts";
-import { ETHERTYPE_IPV6, ICMPV6, UDP, readPacket, writeFrame } from "#broker/dhcp6/packet.ts";
+import { ICMPV6, UDP, readPacket, readSource, writeFrame } from "#broker/dhcp6/packet.ts";
+import { refusalOf } from "#broker/dhcp6/refusal.ts";
 import { Router } from "#broker/dhcp6/router.ts";
 import { Dhcp6Server, type Dhcp6ServerSettings } from "#broker/dhcp6/server.ts";
+import type { PrefixChanges } from "#broker/ipv6/prefix-changes.ts";
 import { createKeeper } from "#broker/keeper.ts";
-import { socketCalls } from "#broker/linux/libc.ts";
-import { linkAddress, openFrameSocket } from "#broker/linux/packets/dhcp-libc.ts";
 import type { PortMtus } from "#broker/linux/port-mtu.ts";
 import { hasIpv6DefaultRoute } from "#broker/linux/routing.ts";
 import type { FollowedDhcpSettings } from "#broker/setup/dhcp-settings.ts";
@@ -33,9 +34,15 @@ export interface SharedWithIpv4 {
   readonly portMtu: PortMtus["of"];
 }
 
+interface VmParts extends SharedWithIpv4 {
+  readonly changes: Pick<PrefixChanges, "hasOld" | "isOld" | "onChange">;
+  /** Returns false if the kernel refuses the frame. */
+  readonly send: (link: number, frame: Buffer) => boolean;
+}
+
 export async function serveIpv6(
   host: Host,
-  { leasing, tally, settings, portMtu }: SharedWithIpv4,
+  { leasing, tally, settings, portMtu, changes, send: sendFrame }: VmParts,
   signal: AbortSignal,
 ): Promise<void> {
   const { services, clock, netlink, health } = host;
@@ -43,13 +50,8 @@ export async function serveIpv6(
   const { ledger, pool } = bridge.options;
   const now = (): number => clock.now();
   const trouble = (error: Error): void => services.trouble({ kind: "dhcp-reply" }, error);
-  let socket: number | undefined = openFrameSocket();
   function send(port: number, frame: Buffer): void {
-    const to = linkAddress(port, ETHERTYPE_IPV6);
-    if (
-      socket === undefined ||
-      socketCalls.sendto(socket, frame, frame.length, 0, to, to.length) < 0
-    )
+    if (!sendFrame(port, frame))
       tally.drop("unsent", now(), undefined, `port ${bridge.links.get(port)?.name ?? port}`);
   }
   const isPluginHairpin = (port: number): boolean =>
@@ -58,6 +60,7 @@ export async function serveIpv6(
   const server = new Dhcp6Server({
     leasing,
     addressOf: (mac) => addressOfGuest(ledger, pool, mac),
+    isMoving: (mac, ip) => isMoving(host, mac, ip),
     send(client, datagram) {
       const mac = bridge.links.bridge?.mac;
       if (mac === undefined) return tally.drop("unsent", now(), client.mac, "the bridge is gone");
@@ -80,8 +83,12 @@ export async function serveIpv6(
       );
       const hasDefaultRoute =
         ipv6 !== undefined && !hasFirewall && (await hasIpv6DefaultRoute(netlink));
-      await router.update({ prefix: ipv6?.prefix, mtu: ipv4.mtu, hasDefaultRoute });
-      return ipv6 && PERIOD;
+      // Without a prefix, the advertisement ends the default route that VMs got with an earlier one.
+      const advertises = ipv6 !== undefined || changes.hasOld();
+      await router.update(
+        advertises ? { prefix: ipv6?.prefix, mtu: ipv4.mtu, hasDefaultRoute } : undefined,
+      );
+      return advertises ? PERIOD : undefined;
     },
   });
   settings.onChange((changed) => {
@@ -89,9 +96,15 @@ export async function serveIpv6(
     ipv6 = settingsOf(host, ipv4);
     keeper.touch();
   });
+  changes.onChange(() => keeper.touch());
   await keeper.begin(signal);
   guards.ports.watch((mac) => void (signal.aborted || router.greet(mac).catch(trouble)));
   guards.receiveIpv6(({ port, mac, packet: bytes }) => {
+    const [source, own] = [readSource(bytes), bridge.links.bridge?.mac];
+    if (source !== undefined && own !== undefined && changes.isOld(source)) {
+      const refusal = refusalOf(bytes, { router: own, guest: mac, isOld: changes.isOld });
+      return refusal && send(port, refusal);
+    }
     const packet = readPacket(bytes);
     if (packet === undefined) return tally.drop("malformed", now(), mac, "IPv6");
     const client = { port, mac, ip: packet.source };
@@ -104,8 +117,17 @@ export async function serveIpv6(
   );
   await keeper.run(signal);
   await server.stop();
-  socketCalls.close(socket);
-  socket = undefined;
+}
+
+/** A VM that has leased an address on its present port has settled here. Any other may still get its address by a move. */
+function isMoving({ config, services: { bridge } }: Host, mac: Mac, ip: Ip | undefined): boolean {
+  const { ledger, pool } = bridge.options;
+  const hasSettled = bridge.isPresent(mac) && addressOfGuest(ledger, pool, mac) !== undefined;
+  if (config.store === undefined || hasSettled) return false;
+  // An address that is leaving is quarantined first.
+  return (
+    ip === undefined || !isServed(ledger, pool, ip) || ledger.lease(ip)?.state === "quarantined"
+  );
 }
 
 /** Undefined while the node has no prefix. */

@@ -13,6 +13,7 @@ import { openNodePorts, rememberNodePorts } from "#broker/linux/node-ports.ts";
 import { openPeerAddresses } from "#broker/linux/ports/peer-addresses.ts";
 import { listenForArp, scanBridge } from "#broker/linux/ports/port-arp.ts";
 import { openUplinkRoutes } from "#broker/linux/uplink-routes.ts";
+import type { NodePorts } from "#broker/node/machine.ts";
 import type { PeerRoutes } from "#broker/peers/peer-routes.ts";
 import { type BridgeMtu, createBridgeMtu } from "#broker/setup/bridge-mtu.ts";
 import { createNodeKeeper } from "#broker/setup/node-keeper.ts";
@@ -27,6 +28,7 @@ export interface Network {
   /** pool.json with the present names of its NICs. */
   readonly poolFile: PoolFile;
   readonly mtu: BridgeMtu;
+  readonly ports: NodePorts;
   readonly keeper: ReturnType<typeof createNodeKeeper>;
   readonly uplinks: ReturnType<typeof createUplinks>;
   readonly peerRoutes: PeerRoutes;
@@ -54,6 +56,7 @@ export async function setUpNetwork(host: Host): Promise<Network> {
       return {
         ...nodeNetworkOf(file, served.config, await mtu.look(file), peerRoutes.ranges()),
         peerNics: peerRoutes.nics(),
+        ipv6Nodes: peerRoutes.ipv6Nodes(),
         sourceCidrs: sourceCidrs().flatMap((text) => parsePrefix(text) ?? []),
         isPrimaryNextHop: config.store !== undefined,
       };
@@ -100,7 +103,7 @@ export async function setUpNetwork(host: Host): Promise<Network> {
   await startGuards(host);
   if (!config.firstTakeover) await holders.begin();
   services.onCommit((_changes, inverses) => holders.committed(inverses));
-  return { poolFile, mtu, keeper, uplinks, peerRoutes, holders };
+  return { poolFile, mtu, ports, keeper, uplinks, peerRoutes, holders };
 }
 
 /** At the first takeover of a bridge, running VMs keep their addresses. */

@@ -5,7 +5,6 @@ import { decideReleaseMac } from "#core/decide/vm-leases.ts";
 import { findVm } from "#core/decide/vm-record.ts";
 import { type BrokerError, toBrokerError } from "#core/errors.ts";
 import { problemOf } from "#core/problems/table.ts";
-import { twinsOf } from "#state/pool-ipv6.ts";
 import { createApiHandlers } from "#broker/api-handlers.ts";
 import { type MetricsListener, startMetricsListener } from "#broker/api/metrics-listener.ts";
 import { createReservationHandlers } from "#broker/api/reservation-handlers.ts";
@@ -105,7 +104,7 @@ function handlersOf(host: Host, node: ReadyNode): Parameters<typeof startApiServ
         (text) => findVm(leasing.ledger, text).name,
       ),
       fsck: node.repair.fsck,
-      twins: () => twinsOf(host.served.recorded),
+      twins: node.dhcp.ipv6.twins,
       portOf: guards.portOf,
       stateOf: (lease) => bridge.stateOf(lease),
       usageOf: (lease) =>
@@ -188,7 +187,7 @@ function createMetricsDoor({
 /** A node without a page does not load its code. */
 async function pageOf(
   host: Host,
-  { network, problems }: ReadyNode,
+  { network, problems, dhcp }: ReadyNode,
 ): Promise<(Keeper & AsyncDisposable) | undefined> {
   const listener = webListenerOf(host.config);
   if (listener === undefined) return undefined;
@@ -201,7 +200,7 @@ async function pageOf(
     ledger,
     clock,
     history,
-    twins: () => twinsOf(host.served.recorded),
+    twins: dhcp.ipv6.twins,
     portOf: guards.portOf,
     stateOf: (lease) => bridge.stateOf(lease),
     problems,

@@ -8,7 +8,7 @@ import { type ReclaimRules, type Thresholds, USUAL_RULES } from "#core/cluster/r
 import { BrokerError } from "#core/errors.ts";
 import { isCloud } from "#core/platforms.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
-import { NO_PREFIX, refuseOverlappingPrefix } from "#cluster/ipv6-prefix.ts";
+import { NO_PREFIX, clusterPrefixOf, refuseOverlappingPrefix } from "#cluster/ipv6-prefix.ts";
 import { keepPoolsOffBlocks } from "#cluster/pools-apart.ts";
 import {
   addedRanges,
@@ -24,6 +24,7 @@ import type { ClusterConfig } from "#cluster/records.ts";
 import { recoverySeconds } from "#cluster/recovery.ts";
 import { readBlocks } from "#cluster/registration.ts";
 import type { Context } from "#cli/context.ts";
+import { warnOfClusterPrefix } from "#cli/ipv6-warnings.ts";
 import { showAnswer } from "#cli/output.ts";
 import { planInWords } from "#cli/plan-text.ts";
 import { USUAL_LENGTH } from "#cli/prefix-options.ts";
@@ -78,6 +79,7 @@ export async function initCluster(context: Context, command: Command): Promise<v
     planInWords({ dryRun, steps: [step], changes }),
   );
   noteManualNodes(context, options, wanted);
+  await warnOfClusterPrefix(context, await context.config(command), clusterPrefixOf(wanted));
   if (dryRun) return;
   await context.terminal.progress("writing the settings", () =>
     createCluster(central, wanted, claim),
@@ -121,6 +123,8 @@ export async function changeSettings(context: Context, command: Command): Promis
     planInWords({ dryRun, steps: [{ action, target, detail }], changes }),
   );
   noteManualNodes(context, options, after);
+  if (after.ipv6Prefix !== before.ipv6Prefix)
+    await warnOfClusterPrefix(context, await context.config(command), clusterPrefixOf(after));
   if (dryRun || changes.length === 0) return;
   await context.terminal.progress("writing the settings", () =>
     editCluster(central, stored, after, claim),

@@ -103,6 +103,8 @@ function choicesOf(pool: PoolFile): string[] {
     ...(pool.makeDefault === true ? ["--make-default"] : []),
     // On platform local the prefix is the cluster's.
     ...(pool.ipv6Prefix && pool.platform !== "local" ? [`--ipv6-prefix=${pool.ipv6Prefix}`] : []),
+    ...(pool.ipv6DropInbound === true ? ["--ipv6-drop-inbound"] : []),
+    ...(pool.ipv6AllowGaps ?? []).map((gap) => `--ipv6-allow-gap=${gap}`),
     ...(movable === true ? ["--movable"] : []),
   ];
 }

@@ -18,6 +18,7 @@ import { LOSING, YES, requireConsent } from "#cli/consent.ts";
 import type { Context } from "#cli/context.ts";
 import { differencesInWords } from "#cli/cloud-text.ts";
 import { EXIT_PROBLEMS } from "#cli/exit-codes.ts";
+import { warningsOfPrefix } from "#cli/ipv6-warnings.ts";
 import { planNetworks, writeGuestNetwork } from "#cli/node-networks.ts";
 import { rfc3339 } from "#cli/time-text.ts";
 import { planInCluster, writePool } from "#cli/new-pool.ts";
@@ -78,7 +79,11 @@ export function adoptCommand(context: Context): Command {
       : planWith(config.subnet);
     const steps = [poolStep(config, plan, existing)];
     const changes = poolChanges(existing, plan.pool);
-    const warnings = [...plan.warnings, ...networks.warnings];
+    const warnings = [
+      ...plan.warnings,
+      ...networks.warnings,
+      ...(await warningsOfPrefix(plan.pool, config)),
+    ];
     const differences = verify === true ? await verified(context, plan.pool) : [];
     await showAnswer(
       context,

@@ -15,6 +15,7 @@ import { LOSING, YES, requireConsent } from "#cli/consent.ts";
 import type { Context } from "#cli/context.ts";
 import { EXIT_DEGRADED } from "#cli/exit-codes.ts";
 import { leaveInCluster, planInCluster } from "#cli/new-pool.ts";
+import { warningsOfPrefix } from "#cli/ipv6-warnings.ts";
 import { type NodeNetworks, planNetworks, writeGuestNetwork } from "#cli/node-networks.ts";
 import { isForPrograms, outputOption, showAnswer } from "#cli/output.ts";
 import { reportTo } from "#cli/progress-text.ts";
@@ -56,7 +57,8 @@ export function initCommand(context: Context): Command {
       {
         progress: (text, work) => context.terminal.progress(text, work),
         async planned(plan, { before, after }) {
-          const whole = planOf(plan, config, networks, poolChanges(before, after));
+          const warnings = [...networks.warnings, ...(await warningsOfPrefix(after, config))];
+          const whole = planOf(plan, config, { ...networks, warnings }, poolChanges(before, after));
           shown = whole;
           if (!forPrograms) context.terminal.out(planInWords({ dryRun, ...whole }));
           if (dryRun) return;

@@ -66,6 +66,8 @@ export function ipv4OfTwin(prefix: Prefix, twin: Ip, ranges: readonly Prefix[]):
 export interface Twins {
   readonly prefix: Prefix;
   readonly ranges: readonly Prefix[];
+  /** The IPv4 addresses of the pods that started without their twin. */
+  readonly lacking?: { has(ip: Ip): boolean } | undefined;
 }
 
 /** The address under which the ledger knows `address`: the IPv4 address for a twin, else itself. */

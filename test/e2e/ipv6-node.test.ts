@@ -64,7 +64,11 @@ test("pods get both addresses, the node repairs IPv6, and teardown removes it", 
   expect(await run("ip -6 route show default")).toContain("proto ra");
   expect(await run("ip -6 address show cni0")).toMatch(/fe80::1\/64 scope link nodad/);
   expect(await node.status()).toMatchObject({ ipv6Prefix: PREFIX });
-  expect(await problems(node)).not.toMatch(/ipv6|ip6tables/i);
+  const aboutIpv6 = async () =>
+    ((await node.status()).problems ?? []).filter((one) =>
+      /ipv6|ip6tables/i.test(JSON.stringify(one)),
+    );
+  await expect.poll(aboutIpv6).toMatchObject([{ code: "ipv6-pods" }]);
   await callBridge(node, "CHECK", pods.old, old);
 
   const one = await callBridge(node, "ADD", pods.one);
@@ -157,7 +161,7 @@ test("adopt refuses a prefix that cannot work", async () => {
   await node.namespace.exec(words("ip address add 2001:db8::2/64 dev eth0 nodad"));
   const refusal = async (prefix: string) =>
     (await node.tryCocoonNet(...ADOPT, "--ipv6-prefix", prefix)).stderr;
-  expect(await refusal("2001:db8::1:0/112")).toContain("overlaps 2001:db8::2/64");
+  expect(await refusal("2001:db8::/112")).toContain("overlaps 2001:db8::2/64");
   expect(await refusal("fd00::/121")).toContain("too small for 10.94.0.0/24");
   await node.namespace.exec(words("sysctl -w net.ipv6.conf.all.disable_ipv6=1"));
   expect(await refusal(PREFIX)).toContain("IPv6 is disabled");
