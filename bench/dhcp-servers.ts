@@ -8,13 +8,11 @@ import { openTap } from "#test/kit/tap.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
 import { Vms } from "./generator.ts";
-import { BRIDGE, type BenchNode, type BenchNodeOptions, GATEWAY, startNode } from "./node.ts";
+import { BRIDGE, type BenchNode, type BenchNodeOptions, type BenchPool, GATEWAY, LARGE_POOL, startNode } from "./node.ts";
 import { startPostgres } from "./postgres.ts";
 
 /** The VMs that a warm server has served before it is measured. */
 export const FULL_NODE = 140;
-const PREFIX_LENGTH = 15;
-const POOL = ["10.90.0.2", "10.91.255.254"];
 const KEA_SCHEMA = "/usr/share/kea/scripts/pgsql/dhcpdb_create.pgsql";
 
 export interface DhcpServer extends AsyncDisposable {
@@ -53,15 +51,15 @@ interface Service {
   /** Processes on which it relies. */
   readonly behind?: () => readonly number[];
 }
-type Prepare = (folder: string, undo: AsyncDisposableStack) => Promise<Service>;
+type Prepare = (folder: string, pool: BenchPool, undo: AsyncDisposableStack) => Promise<Service>;
 
 const startOther =
   (prepare: Prepare) =>
-  async (served = FULL_NODE): Promise<DhcpServer> => {
+  async (served = FULL_NODE, pool = LARGE_POOL): Promise<DhcpServer> => {
     await using undo = new AsyncDisposableStack();
     const { path: folder } = undo.use(await temporaryFolder());
     const net = undo.use(await namespaces("node"));
-    await addBridge(net.node, BRIDGE, `${GATEWAY}/${PREFIX_LENGTH}`);
+    await addBridge(net.node, BRIDGE, pool.subnet.replace(/^[^/]+/, GATEWAY));
     // The bridge keeps its MAC when ports go, and has a carrier when the server starts.
     await net.node.exec(["ip", "link", "set", BRIDGE, "address", "02:cc:00:00:00:01"]);
     undo.use(openTap({ namespace: net.node, bridge: BRIDGE }));
@@ -70,7 +68,7 @@ const startOther =
       { what: "the bridge's carrier" },
     );
     const vms = undo.use(new Vms(net.node, { isolate: true }));
-    const { command, behind = () => [] } = await prepare(folder, undo);
+    const { command, behind = () => [] } = await prepare(folder, pool, undo);
     const env = { KEA_PIDFILE_DIR: folder, KEA_LOCKFILE_DIR: folder };
     const spawn = (): Running => net.node.spawn(command, { env });
     let server = spawn();
@@ -87,7 +85,7 @@ const startOther =
     };
   };
 
-export const startDnsmasq = startOther(async (folder) => ({
+export const startDnsmasq = startOther(async (folder, pool) => ({
   command: [
     "dnsmasq",
     "--keep-in-foreground",
@@ -96,7 +94,7 @@ export const startDnsmasq = startOther(async (folder) => ({
     "--user=root",
     "--port=0",
     `--interface=${BRIDGE}`,
-    `--dhcp-range=${POOL.join(",")},24h`,
+    `--dhcp-range=${pool.first},${pool.last},24h`,
     `--dhcp-leasefile=${join(folder, "leases")}`,
     "--dhcp-lease-max=131072",
     "--dhcp-authoritative",
@@ -105,24 +103,26 @@ export const startDnsmasq = startOther(async (folder) => ({
   ],
 }));
 
-export const startKea = startOther(async (folder) => {
+export const startKea = startOther(async (folder, pool) => {
   const file = { type: "memfile", persist: true, "lfc-interval": 3_600 };
-  return { command: await keaCommand(folder, { ...file, name: join(folder, "leases.csv") }) };
+  return { command: await keaCommand(folder, pool, { ...file, name: join(folder, "leases.csv") }) };
 });
 
 /** Its leases are on disk before it answers, as ours are. */
-export const startKeaWithPostgres = startOther(async (folder, undo) => {
+export const startKeaWithPostgres = startOther(async (folder, pool, undo) => {
   const postgres = undo.use(await startPostgres(KEA_SCHEMA));
   const base = { type: "postgresql", host: postgres.folder, name: "postgres", user: "postgres" };
-  return { command: await keaCommand(folder, base), behind: () => postgres.pids() };
+  return { command: await keaCommand(folder, pool, base), behind: () => postgres.pids() };
 });
 
 async function keaCommand(
   folder: string,
+  { subnet, first, last }: BenchPool,
   leases: Readonly<Record<string, unknown>>,
 ): Promise<string[]> {
   const committed = JSON.parse(await readFile(join(import.meta.dirname, "kea-dhcp4.json"), "utf8"));
-  const conf = { Dhcp4: { ...committed.Dhcp4, "lease-database": leases } };
+  const subnet4 = [{ ...committed.Dhcp4.subnet4[0], subnet, pools: [{ pool: `${first} - ${last}` }] }];
+  const conf = { Dhcp4: { ...committed.Dhcp4, subnet4, "lease-database": leases } };
   const path = join(folder, "kea.json");
   await writeFile(path, JSON.stringify(conf));
   return ["kea-dhcp4", "-c", path];

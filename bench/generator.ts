@@ -2,6 +2,7 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { type Mac, macFromBytes } from "#core/address/address.ts";
 import type { NetworkNamespace } from "#test/kit/namespaces.ts";
 import { type Tap, openTap } from "#test/kit/tap.ts";
 import { compile } from "./compiled.ts";
@@ -44,6 +45,15 @@ export class Vms implements AsyncDisposable {
     this.#waiting = Array.from({ length: count }, () => openTap(bridge));
     this.#taps.push(...this.#waiting);
     if (this.#isolate) await this.#set(this.#waiting, "type bridge_slave isolated on");
+  }
+
+  /** Creates one tap that is not isolated, for a VM that the caller boots. */
+  plugOne(): { readonly tap: Tap; readonly mac: Mac } {
+    const tap = openTap({ namespace: this.#namespace, bridge: BRIDGE });
+    this.#taps.push(tap);
+    const bytes = Buffer.of(0x02, 0x47, 0, 0, 0, 0);
+    bytes.writeUInt32BE(this.#nextMac++, 2);
+    return { tap, mac: macFromBytes(bytes) };
   }
 
   /** Boots the VMs of the last `plug`, so many a second. */

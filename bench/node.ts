@@ -11,6 +11,15 @@ export const SUBNET = "10.90.0.0/15";
 export const GATEWAY = "10.90.0.1";
 export const BRIDGE = "cni0";
 
+/** The addresses that a DHCP server allocates. */
+export interface BenchPool {
+  readonly subnet: string;
+  readonly first: string;
+  readonly last: string;
+}
+export const LARGE_POOL: BenchPool = { subnet: SUBNET, first: "10.90.0.2", last: "10.91.255.254" };
+export const SMALL_POOL: BenchPool = { ...LARGE_POOL, subnet: "10.90.0.0/24", last: "10.90.0.254" };
+
 export interface BenchNode extends AsyncDisposable {
   readonly broker: BrokerProcess;
   readonly namespace: NetworkNamespace;
@@ -29,6 +38,7 @@ export interface BenchNodeOptions {
   readonly dist?: string;
   /** A command that becomes the broker, its words behind it. */
   readonly under?: readonly string[];
+  readonly subnet?: string;
   readonly ipv6Prefix?: string | undefined;
 }
 
@@ -43,7 +53,8 @@ export async function startNode(options: BenchNodeOptions = {}): Promise<BenchNo
     folder,
     bridge: BRIDGE,
   });
-  const platform = ["--platform", "local", "--subnet", SUBNET, "--node-name", "bench"];
+  const { subnet = SUBNET } = options;
+  const platform = ["--platform", "local", "--subnet", subnet, "--node-name", "bench"];
   // A node that `init` sets up manages its firewall rules.
   const prefix = options.ipv6Prefix === undefined ? [] : ["--ipv6-prefix", options.ipv6Prefix];
   await node.cocoonNet("adopt", ...platform, ...prefix, "--manage-iptables");
@@ -63,4 +74,12 @@ export async function startNode(options: BenchNodeOptions = {}): Promise<BenchNo
     ipam,
     [Symbol.asyncDispose]: () => kept.disposeAsync(),
   };
+}
+
+/** Attaches a VM as its manager would, and returns its address. */
+export async function attachVm({ broker }: BenchNode, port: string, mac: string): Promise<string> {
+  const path = `/v1/vms/vm-${mac.replaceAll(":", "")}/ports/${port}`;
+  const { body } = await broker.ask("PUT", path, { mac });
+  if (typeof body === "object" && body !== null && "ip" in body) return String(body.ip);
+  throw new Error(`PUT ${path}: ${JSON.stringify(body)}`);
 }

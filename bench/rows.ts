@@ -9,12 +9,14 @@ import { idleRow } from "#bench/rows/idle.ts";
 import { pageRow } from "#bench/rows/page.ts";
 import { podRows } from "#bench/rows/pods.ts";
 import { poolsRows } from "#bench/rows/pools.ts";
+import { sandboxRows } from "#bench/rows/sandboxes.ts";
 import { commandsRow, restartRow } from "#bench/rows/start.ts";
 import { trafficRows } from "#bench/rows/traffic.ts";
 
 /** NEW ROW: an entry in a file of `rows/`. */
 const rows: readonly Row[] = [
   ...guestRows,
+  ...sandboxRows,
   ...trafficRows,
   idleRow,
   restartRow,
