@@ -5,6 +5,7 @@ import { parseIp } from "#core/address/address.ts";
 import { containsIp, parsePrefix } from "#core/address/prefix.ts";
 import { HOST_RESOLVERS } from "#core/dhcp-values.ts";
 import { listFirst } from "#core/first-few.ts";
+import { areWithin } from "#core/space/pool.ts";
 import { type PoolFile, knownKeys } from "./pool-file.ts";
 
 /** In words; empty when everything is used. */
@@ -16,7 +17,8 @@ export function leftOut({
   extra,
 }: PoolFile): string {
   const subnet = parsePrefix(text);
-  const outside = ips.filter((ip) => subnet !== undefined && !containsIp(subnet, ip));
+  const isClean = subnet === undefined || areWithin(subnet, ips);
+  const outside = isClean ? [] : ips.filter((ip) => !containsIp(subnet, ip));
   const nameless = dnsServers.filter(
     (server) => server !== HOST_RESOLVERS && parseIp(server) === undefined,
   );

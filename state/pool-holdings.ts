@@ -10,6 +10,7 @@ import {
   isBeingRemoved,
   isSamePrefix,
 } from "#core/holdings/holdings.ts";
+import { areWithin } from "#core/space/pool.ts";
 import type { PoolBlock } from "./pool-blocks.ts";
 import type { PoolFile } from "./pool-file.ts";
 import { provisioningOf } from "./provisioning-journal.ts";
@@ -62,7 +63,8 @@ export function subnetOf({ subnet }: Pick<PoolBlock, "subnet">): Prefix {
 
 function firstBlock(file: PoolFile): HeldBlock {
   const subnet = subnetOf(file);
-  const ips = file.ips?.filter((ip) => containsIp(subnet, ip));
+  const isClean = file.ips === undefined || areWithin(subnet, file.ips);
+  const ips = isClean ? file.ips : file.ips.filter((ip) => containsIp(subnet, ip));
   return { subnet, gateway: file.gateway, state: "open", isKept: true, ips, parts: partsOf(file) };
 }
 

@@ -13,14 +13,14 @@ export type Family = 4 | 6;
 /** Number of address bits of a family. */
 export const familyBits = (family: Family): number => (family === 4 ? 32 : 128);
 
+/** Four octets without leading zeros, so each address has one spelling. */
+const IPV4 = /^(?:(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)\.){3}(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)$/;
+
 /** Reads an IPv4 or IPv6 address; `undefined` for anything else (leading zeros, zones and prefixes are refused). */
 export function parseIp(text: string): Ip | undefined {
-  if (text.includes(":")) {
-    const value = parseIpv6(text);
-    return value === undefined ? undefined : ipFromNumber(6, value);
-  }
-  const value = parseIpv4(text);
-  return value === undefined ? undefined : ipv4FromUint(value);
+  if (IPV4.test(text)) return text as Ip;
+  const value = text.includes(":") ? parseIpv6(text) : undefined;
+  return value === undefined ? undefined : ipFromNumber(6, value);
 }
 
 /** `10.0.0.5/24`, as `ip address` and CNI results print it, becomes `10.0.0.5`. Any other text stays as it is. */
@@ -31,7 +31,7 @@ export function withoutLength(text: string): string {
 
 /** Whether the text is an address in the form that {@link parseIp} answers with. */
 export const isIp = (text: string): text is Ip =>
-  text.includes(":") ? parseIp(text) === text : parseIpv4(text) !== undefined;
+  parseIp(text) === text;
 
 /** Like {@link parseIp} for text that is known to be an address; throws a RangeError that names it otherwise. */
 export function ip(text: string): Ip {
@@ -44,7 +44,7 @@ export const ipFamily = (address: Ip): Family => (address.includes(":") ? 6 : 4)
 
 /** The address as an unsigned integer of 32 or 128 bits. */
 export function ipToNumber(address: Ip): bigint {
-  return ipFamily(address) === 4 ? BigInt(ipv4ToUint(address)) : (parseIpv6(address) ?? 0n);
+  return address.includes(":") ? (parseIpv6(address) ?? 0n) : BigInt(ipv4ToUint(address));
 }
 
 /** Inverse of {@link ipToNumber}; `value` is taken modulo the family's width. */
@@ -100,9 +100,9 @@ export const isStationMac = (mac: Mac): boolean =>
   mac !== "00:00:00:00:00:00" && (Number.parseInt(mac.slice(0, 2), 16) & 1) === 0;
 
 /** Six octets as a MAC address. */
-export function macFromBytes(bytes: Uint8Array): Mac {
-  let text = hexadecimal[bytes[0] ?? 0] ?? "";
-  for (let index = 1; index < 6; index++) text += `:${hexadecimal[bytes[index] ?? 0]}`;
+export function macFromBytes(bytes: Uint8Array, at = 0): Mac {
+  let text = hexadecimal[bytes[at] ?? 0] ?? "";
+  for (let index = 1; index < 6; index++) text += `:${hexadecimal[bytes[at + index] ?? 0]}`;
   return text as Mac;
 }
 
@@ -111,43 +111,20 @@ const hexadecimal: readonly string[] = Array.from({ length: 256 }, (_, octet) =>
   octet.toString(16).padStart(2, "0"),
 );
 
-/** Digit by digit: every reply and every neighbour entry has a MAC. */
 export function macToBytes(mac: Mac): Uint8Array {
   const bytes = new Uint8Array(6);
-  for (let index = 0; index < 6; index++)
-    bytes[index] = digitOf(mac, index * 3) * 16 + digitOf(mac, index * 3 + 1);
+  writeMac(bytes, 0, mac);
   return bytes;
 }
 
-function digitOf(mac: Mac, at: number): number {
-  const code = mac.charCodeAt(at);
-  return code < 58 ? code - 48 : code - 87;
-}
-
-/** Digit by digit: tens of thousands of addresses are read at start. */
-function parseIpv4(text: string): number | undefined {
-  let value = 0;
-  let octet: number | undefined;
-  let dots = 0;
-  for (let index = 0; index < text.length; index++) {
-    const digit = text.charCodeAt(index) - 48;
-    if (digit === DOT) {
-      if (octet === undefined) return undefined;
-      value = value * 256 + octet;
-      octet = undefined;
-      dots++;
-    } else {
-      // A zero stands alone.
-      if (digit < 0 || digit > 9 || octet === 0) return undefined;
-      octet = (octet ?? 0) * 10 + digit;
-      if (octet > 255) return undefined;
-    }
+/** Digit by digit: every set element and every neighbour entry has a MAC. */
+export function writeMac(bytes: Uint8Array, at: number, mac: Mac): void {
+  for (let index = 0; index < 6; index++) {
+    const high = mac.charCodeAt(index * 3);
+    const low = mac.charCodeAt(index * 3 + 1);
+    bytes[at + index] = (high - (high < 58 ? 48 : 87)) * 16 + low - (low < 58 ? 48 : 87);
   }
-  return dots === 3 && octet !== undefined ? value * 256 + octet : undefined;
 }
-
-/** A dot's distance from the digit 0. */
-const DOT = -2;
 
 /** The library also reads zones and prefix lengths, which are not part of an address here. */
 function parseIpv6(text: string): bigint | undefined {

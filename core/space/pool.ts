@@ -16,7 +16,7 @@ import {
   placeIn,
   rangeFor,
 } from "#core/address/range.ts";
-import { countWithin, spanOf } from "#core/address/span.ts";
+import { type Span, countWithin, spanOf, without as withoutHoles } from "#core/address/span.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { TakenPrefixes } from "./space.ts";
 
@@ -147,15 +147,48 @@ function rangesOf({ subnet, gateway, ips, parts }: NodeBlock): readonly Range[] 
     gateway,
     exclude,
   });
-  if (ips !== undefined) {
-    return [...Map.groupBy(ips, (ip) => parts?.get(ip))].flatMap(([part, some]) => {
-      const values = some
-        .map((ip) => memberOf(subnet, ip))
-        .filter((value) => value >= whole.first && value <= whole.last && value !== inside);
-      return runs(values).map(([first, last]) => ({ ...range(first, last), part }));
-    });
+  if (ips === undefined) return [range(whole.first, whole.last)];
+  if (!areWithin(subnet, ips)) throw outsideSubnet(subnet, ips);
+  const holes = [subnet.base, inside, prefixLast(subnet)]
+    .filter((value) => value !== undefined)
+    .filter((value) => value < whole.first || value > whole.last || value === inside)
+    .map((value) => ({ first: value, last: value }));
+  const groups =
+    parts === undefined ? [[undefined, ips] as const] : Map.groupBy(ips, (ip) => parts.get(ip));
+  return [...groups].flatMap(([part, some]) =>
+    withoutHoles(summaryOf(some).spans, holes).map(({ first, last }) => ({
+      ...range(first, last),
+      part,
+    })),
+  );
+}
+
+interface ListSummary {
+  /** Undefined if the list mixes families. */
+  readonly family: Family | undefined;
+  readonly spans: readonly Span[];
+}
+
+/** Lists never change, and every version of pool.json shares its thousands of addresses with the one before. */
+const summaries = new WeakMap<readonly Ip[], ListSummary>();
+
+function summaryOf(ips: readonly Ip[]): ListSummary {
+  let summary = summaries.get(ips);
+  if (summary === undefined) {
+    const [family, other] = new Set(ips.map(ipFamily));
+    const spans = runs(ips.map(ipToNumber)).map(([first, last]) => ({ first, last }));
+    summary = { family: other === undefined ? family : undefined, spans };
+    summaries.set(ips, summary);
   }
-  return [range(whole.first, whole.last)];
+  return summary;
+}
+
+/** Whether all of these addresses lie in the subnet. */
+export function areWithin(subnet: Prefix, ips: readonly Ip[]): boolean {
+  const { family, spans } = summaryOf(ips);
+  const [lowest, highest] = [spans[0]?.first, spans.at(-1)?.last];
+  if (lowest === undefined || highest === undefined) return true;
+  return family === subnet.family && lowest >= subnet.base && highest <= prefixLast(subnet);
 }
 
 /** The first free prefix of the range at or behind `from`; each round passes over one exclusion. */
@@ -189,9 +222,9 @@ function usable(subnet: Prefix): { first: bigint; last: bigint } {
   return { first: subnet.base + 1n, last: subnet.family === 4 ? last - 1n : last };
 }
 
-function memberOf(subnet: Prefix, ip: Ip): bigint {
-  if (ipFamily(ip) === subnet.family && containsIp(subnet, ip)) return ipToNumber(ip);
-  throw new BrokerError(
+function outsideSubnet(subnet: Prefix, ips: readonly Ip[]): BrokerError {
+  const ip = ips.find((one) => !containsIp(subnet, one));
+  return new BrokerError(
     "invalid-config",
     `pool address ${ip} is not in the node's subnet ${formatPrefix(subnet)}`,
     {
