@@ -96,7 +96,7 @@ export class FreeBlocks {
   }
 
   #add(base: bigint, length: number): void {
-    const at = this.#lists.findLastIndex((list) => list.length > length) + 1;
+    const at = this.#placeOf(length);
     const list = this.#lists[at];
     if (list?.length === length) list.bases.splice(indexFrom(list.bases, base), 0, base);
     else {
@@ -107,13 +107,21 @@ export class FreeBlocks {
 
   /** Returns whether the block was listed. */
   #remove(base: bigint, length: number): boolean {
-    const list = this.#lists.find((one) => one.length === length);
-    if (list === undefined) return false;
+    const place = this.#placeOf(length);
+    const list = this.#lists[place];
+    if (list?.length !== length) return false;
     const at = indexFrom(list.bases, base);
     if (list.bases[at] !== base) return false;
     if (list.bases.length > 1) list.bases.splice(at, 1);
-    else this.#lists.splice(this.#lists.indexOf(list), 1);
+    else this.#lists.splice(place, 1);
     return true;
+  }
+
+  /** Where the list of this prefix length is, or belongs. */
+  #placeOf(length: number): number {
+    let place = 0;
+    while ((this.#lists[place]?.length ?? -1) > length) place++;
+    return place;
   }
 
   #size(length: number): bigint {
