@@ -2,7 +2,6 @@
 
 import { type BrokerError, toBrokerError } from "#core/errors.ts";
 import { type Millis, HOUR, SECOND, backoff } from "#core/time.ts";
-import { pause } from "#io/wait.ts";
 import type { Task } from "./task.ts";
 
 /** From a first failure to the next look. Touches bring the look after a failure no sooner than this. */
@@ -37,14 +36,26 @@ export interface Keeper extends Task {
   begin(signal: AbortSignal): Promise<void>;
 }
 
-/** The time that a keeper goes by. */
+/** The time that a task goes by. */
 export interface Timer {
   /** Never steps back. */
   now(): Millis;
   /** Ends after that time or when the signal aborts; never rejects. */
   pause(time: Millis, signal: AbortSignal): Promise<void>;
 }
-const processTimer: Timer = { now: () => performance.now(), pause };
+
+/** A keeper is woken several times for each VM, and a callback costs a fraction of an AbortSignal. */
+export interface KeeperTimer extends Pick<Timer, "now"> {
+  /** Calls back after that time. Returns a function that cancels the call. */
+  after(time: Millis, action: () => void): () => void;
+}
+const processTimer: KeeperTimer = {
+  now: () => performance.now(),
+  after(time, action) {
+    const timeout = setTimeout(action, time);
+    return () => clearTimeout(timeout);
+  },
+};
 
 /**
  * A touch while the keeper looks or rests has a look of its own afterwards. It brings one soon after failures as well:
@@ -53,7 +64,9 @@ const processTimer: Timer = { now: () => performance.now(), pause };
 export function createKeeper(options: KeeperOptions, timer = processTimer): Keeper {
   const { name, look, trouble, recovered } = options;
   const { first = 0, period = HOUR, settle = 0, longestRest = 0 } = options;
-  let touched = new AbortController();
+  let isTouched = false;
+  /** The running task's present wait. */
+  let waiting: { readonly endsAtTouch: boolean; readonly end: () => void } | undefined;
   let due = first;
   let failures = 0;
   let told = "";
@@ -80,24 +93,33 @@ export function createKeeper(options: KeeperOptions, timer = processTimer): Keep
     return Math.max(leastRest, Math.min(longestRest, (timer.now() - begun) * SHARE));
   }
 
+  const wait = (time: Millis, endsAtTouch: boolean): Promise<void> =>
+    new Promise((resolve) => {
+      const end = (): void => {
+        cancel();
+        waiting = undefined;
+        resolve();
+      };
+      const cancel = timer.after(time, end);
+      waiting = { endsAtTouch, end };
+    });
+
   return {
     name,
     touch() {
-      // Without a reason, Node builds an exception with a stack trace for each touch.
-      if (!touched.signal.aborted) touched.abort("touched");
+      isTouched = true;
+      if (waiting?.endsAtTouch === true) waiting.end();
     },
     begin: async (signal) => void (await attempt(signal)),
     async run(signal) {
-      signal.addEventListener("abort", () => touched.abort(), { once: true });
+      signal.addEventListener("abort", () => waiting?.end(), { once: true });
       while (!signal.aborted) {
-        await timer.pause(due, touched.signal);
-        if (touched.signal.aborted) {
-          await timer.pause(settle, signal);
-          touched = new AbortController();
-        }
+        if (!isTouched) await wait(due, true);
+        if (isTouched && !signal.aborted) await wait(settle, false);
+        isTouched = false;
         if (signal.aborted) return;
         const rest = await attempt(signal);
-        if (rest > 0) await timer.pause(rest, signal);
+        if (rest > 0 && !signal.aborted) await wait(rest, false);
         due = Math.max(0, due - rest);
       }
     },

@@ -11,7 +11,11 @@ export interface Task {
 /** Runs all tasks. Resolves when the outer signal aborted and all ended; rejects with the first failure. */
 export async function runTasks(tasks: readonly Task[], outer: AbortSignal): Promise<void> {
   const controller = new AbortController();
-  const signal = AbortSignal.any([outer, controller.signal]);
+  const { signal } = controller;
+  // A signal of AbortSignal.any looks at its sources whenever it is read, and tasks read theirs at every step.
+  const stop = (): void => controller.abort(outer.reason);
+  if (outer.aborted) stop();
+  else outer.addEventListener("abort", stop, { once: true });
   const running = tasks.map(async (task) => {
     try {
       await task.run(signal);
@@ -21,6 +25,7 @@ export async function runTasks(tasks: readonly Task[], outer: AbortSignal): Prom
     }
   });
   const results = await Promise.allSettled(running);
+  outer.removeEventListener("abort", stop);
   const failed = results.find((result) => result.status === "rejected");
   if (failed !== undefined) throw failed.reason;
 }

@@ -2,7 +2,7 @@
 
 import { type Blocked, describeDrop, remedyFor } from "#broker/firewall/paths.ts";
 import type { DhcpSocket } from "#broker/dhcp/socket-port.ts";
-import { type Timer, createKeeper } from "#broker/keeper.ts";
+import { type KeeperTimer, createKeeper } from "#broker/keeper.ts";
 import type { Task } from "#broker/task.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
@@ -25,7 +25,7 @@ export interface LostRequestsOptions {
   readonly trouble: ReportTrouble;
 }
 
-export function createLostRequests(options: LostRequestsOptions, timer?: Timer): Task {
+export function createLostRequests(options: LostRequestsOptions, timer?: KeeperTimer): Task {
   const { bridge, socket, findBlocked, health, log, trouble } = options;
   let before = socket.counters();
   /** Some have arrived, and none was received since. */

@@ -1,8 +1,8 @@
 // Time that passes when the test says so, for everything that waits.
 
-import type { Timer } from "#broker/keeper.ts";
+import type { KeeperTimer, Timer } from "#broker/keeper.ts";
 
-export interface ManualTimer extends Timer {
+export interface ManualTimer extends Timer, KeeperTimer {
   /** Lets the time pass; whoever waited acts at its own moment. */
   pass(time: number): Promise<void>;
 }
@@ -14,6 +14,11 @@ export function manualTimer(): ManualTimer {
   const settled = () => new Promise((resolve) => setImmediate(resolve));
   return {
     now: () => now,
+    after(time, action) {
+      const one = { at: now + time, end: () => void (waiting.delete(one), action()) };
+      waiting.add(one);
+      return () => void waiting.delete(one);
+    },
     pause(time, signal) {
       const { promise, resolve } = Promise.withResolvers<void>();
       if (signal.aborted) return Promise.resolve();
