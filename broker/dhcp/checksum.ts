@@ -2,9 +2,17 @@
 
 /** The 16-bit words from `start` to `end`, added up; an odd last byte counts as a word's upper half (RFC 1071). */
 export function sum(bytes: Uint8Array, start: number, end: number, initial: number): number {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   let total = initial;
   let at = start;
-  for (; at + 1 < end; at += 2) total += ((bytes[at] ?? 0) << 8) | (bytes[at + 1] ?? 0);
+  for (; at + 3 < end; at += 4) {
+    const words = view.getInt32(at);
+    total += (words >>> 16) + (words & 0xffff);
+  }
+  if (at + 1 < end) {
+    total += view.getUint16(at);
+    at += 2;
+  }
   if (at < end) total += (bytes[at] ?? 0) << 8;
   return total;
 }

@@ -101,8 +101,12 @@ export function messageSize(fields: readonly OptionField[]): number {
 }
 
 /** A message with the options in the given order, padded to {@link MIN_MESSAGE}; overload is never written. */
-export function encodePacket(header: PacketHeader, fields: readonly OptionField[]): Uint8Array {
-  const bytes = new Uint8Array(Math.max(MIN_MESSAGE, messageSize(fields)));
+export function encodePacket(
+  header: PacketHeader,
+  fields: readonly OptionField[],
+  size = messageSize(fields),
+): Uint8Array {
+  const bytes = new Uint8Array(Math.max(MIN_MESSAGE, size));
   const view = new DataView(bytes.buffer);
   view.setUint8(0, header.op);
   view.setUint8(1, header.htype);
@@ -125,14 +129,13 @@ export function encodePacket(header: PacketHeader, fields: readonly OptionField[
   return bytes;
 }
 
-/** As many as fit the field; a loop, because most fields are short or empty. */
+/** As many as fit the field. */
 function writeBytes(
   bytes: Uint8Array,
-  field: { start: number; end: number },
+  { start, end }: { start: number; end: number },
   value: Uint8Array,
 ): void {
-  const length = Math.min(value.length, field.end - field.start);
-  for (let index = 0; index < length; index++) bytes[field.start + index] = value[index] ?? 0;
+  bytes.set(value.length > end - start ? value.subarray(0, end - start) : value, start);
 }
 
 function overloadOf(options: OptionMap): number {

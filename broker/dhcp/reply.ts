@@ -3,6 +3,7 @@
 import { type Ip, ipv4FromUint, ipv4ToUint } from "#core/address/address.ts";
 import { messageTypes } from "./message.ts";
 import { type OptionField, fieldSize } from "./option-fields.ts";
+import { uint32 } from "./option-shapes.ts";
 import { options } from "./options.ts";
 import { BOOT_REPLY, ETHERNET, type PacketHeader, encodePacket, messageSize } from "./packet.ts";
 
@@ -62,7 +63,10 @@ const typeFields: Readonly<Record<DhcpReply["type"], OptionField>> = {
  * indispensable ones do not.
  */
 export function encodeReply(reply: DhcpReply, limit: number): Uint8Array | undefined {
-  const fields = fitting([typeFields[reply.type], ...reply.fields], limit);
+  const all = [typeFields[reply.type], ...reply.fields];
+  const size = messageSize(all);
+  if (size <= limit) return encodePacket(headerOf(reply), all, size);
+  const fields = fitting(all, limit);
   return fields === undefined ? undefined : encodePacket(headerOf(reply), fields);
 }
 
@@ -70,7 +74,6 @@ function fitting(
   fields: readonly OptionField[],
   limit: number,
 ): readonly OptionField[] | undefined {
-  if (messageSize(fields) <= limit) return fields;
   const required = fields.filter(({ code }) => indispensable.has(code));
   // RFC 3046 2.2: where the relay's information does not fit, the reply goes without it.
   const kept = new Set(
@@ -95,7 +98,7 @@ function fitting(
 function bootServerOf({ fields, boot }: DhcpReply): number {
   if (boot?.server !== undefined) return ipv4ToUint(boot.server);
   const server = fields.find(({ code }) => code === options.serverIdentifier.code)?.value;
-  return server?.reduce((number, byte) => number * 256 + byte, 0) ?? 0;
+  return server === undefined ? 0 : uint32.decode(server) ?? 0;
 }
 
 function headerOf(reply: DhcpReply): PacketHeader {

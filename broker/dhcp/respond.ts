@@ -66,6 +66,10 @@ export function createResponder(settings: DhcpSettings, random: () => number): R
     ...subnet,
     parameters: createParameters({ ...settings, ...subnet, routes }),
   });
+  // Nearly every reply has the default lease time.
+  const usualLease = leaseFields(settings.leaseSeconds, 0);
+  const leaseOf = (seconds: number, fuzz: number): readonly OptionField[] =>
+    seconds === settings.leaseSeconds && fuzz === 0 ? usualLease : leaseFields(seconds, fuzz);
   const bootOf = ({ bootClient }: DhcpRequest) => ({
     server: settings.bootServer,
     file: bootFileFor(bootClient, settings).name,
@@ -81,7 +85,7 @@ export function createResponder(settings: DhcpSettings, random: () => number): R
   return {
     actionFor: (request) => actionFor(request, settings),
     offered: (request, ip, portMtu) => {
-      const lease = leaseFields(leaseSeconds(request, settings), 0);
+      const lease = leaseOf(leaseSeconds(request, settings), 0);
       const { serverId, parameters } = subnetOf(ip);
       const fields = replyFields(request, serverId, [...lease, ...parameters(request, portMtu)]);
       const reply: DhcpReply = {
@@ -95,7 +99,7 @@ export function createResponder(settings: DhcpSettings, random: () => number): R
     bound: (request, ip, seconds, portMtu) => {
       const renewing = request.type === "request" && request.mode === "renewing";
       const fuzz = renewing ? renewalFuzz(seconds, random) : 0;
-      const lease = leaseFields(seconds, fuzz);
+      const lease = leaseOf(seconds, fuzz);
       const rapid = request.type === "discover" ? [fieldOf(options.rapidCommit, true)] : [];
       const { serverId, parameters } = subnetOf(ip);
       const fields = replyFields(request, serverId, [

@@ -22,15 +22,16 @@ export function writeDatagram(target: Uint8Array, flow: Flow, payload: Uint8Arra
   const udpLength = UDP_HEADER + payload.length;
   const length = IP_HEADER + udpLength;
   writeIpHeader(target, flow, UDP, length);
-  write16(target, 20, flow.sourcePort);
-  write16(target, 22, flow.destinationPort);
-  write16(target, 24, udpLength);
-  write16(target, 26, 0);
+  const view = new DataView(target.buffer, target.byteOffset, HEADERS_SIZE);
+  view.setUint16(20, flow.sourcePort);
+  view.setUint16(22, flow.destinationPort);
+  view.setUint16(24, udpLength);
+  view.setUint16(26, 0);
   target.set(payload, HEADERS_SIZE);
   // The pseudo header is both addresses, the protocol and the length; they stand right before the UDP header.
   const checksum = complement(sum(target, 12, length, UDP + udpLength));
   // Zero stays zero, which means no checksum. RFC 768 has 0xffff for it, but BusyBox's udhcpc refuses that in every retry.
-  write16(target, 26, checksum);
+  view.setUint16(26, checksum);
   return length;
 }
 
@@ -41,23 +42,14 @@ export function writeIpHeader(
   length: number,
   id = 0,
 ): void {
-  write16(target, 0, 0x4500);
-  write16(target, 2, length);
-  write16(target, 4, id);
-  write16(target, 6, DO_NOT_FRAGMENT);
-  write16(target, 8, (TTL << 8) | protocol);
-  write16(target, 10, 0);
-  write32(target, 12, flow.source);
-  write32(target, 16, flow.destination);
-  write16(target, 10, complement(sum(target, 0, IP_HEADER, 0)));
-}
-
-function write16(bytes: Uint8Array, at: number, value: number): void {
-  bytes[at] = value >>> 8;
-  bytes[at + 1] = value;
-}
-
-function write32(bytes: Uint8Array, at: number, value: number): void {
-  write16(bytes, at, value >>> 16);
-  write16(bytes, at + 2, value);
+  const view = new DataView(target.buffer, target.byteOffset, IP_HEADER);
+  view.setUint16(0, 0x4500);
+  view.setUint16(2, length);
+  view.setUint16(4, id);
+  view.setUint16(6, DO_NOT_FRAGMENT);
+  view.setUint16(8, (TTL << 8) | protocol);
+  view.setUint16(10, 0);
+  view.setUint32(12, flow.source);
+  view.setUint32(16, flow.destination);
+  view.setUint16(10, complement(sum(target, 0, IP_HEADER, 0)));
 }
