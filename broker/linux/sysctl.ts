@@ -1,6 +1,6 @@
 // Kernel settings under /proc/sys.
 
-import { readFileSync, writeFileSync } from "node:fs";
+import { closeSync, openSync, readFileSync, readSync, writeFileSync } from "node:fs";
 import { BrokerError, asError, hasCode } from "#core/errors.ts";
 import type { NodeSysctls } from "#broker/node/machine.ts";
 
@@ -26,6 +26,45 @@ export const sysctls: NodeSysctls = {
     }
   },
 };
+
+/** More than the settings of a node with many NICs. */
+const OPEN_LIMIT = 64;
+/** The kernel fills at most one page. */
+const VALUE_BYTES = 4_096;
+
+/** For a caller that reads the same settings every second: their files stay open, so a reading is one system call. */
+export function openSysctls(): NodeSysctls & Disposable {
+  const files = new Map<string, number>();
+  const value = Buffer.alloc(VALUE_BYTES);
+  const close = (): void => {
+    for (const fd of files.values()) closeSync(fd);
+    files.clear();
+  };
+  function readOpen(key: string): string {
+    let fd = files.get(key);
+    if (fd === undefined) {
+      if (files.size === OPEN_LIMIT) close();
+      fd = openSync(`/proc/sys/${key}`, "r");
+      files.set(key, fd);
+    }
+    return value.toString("utf8", 0, readSync(fd, value, 0, VALUE_BYTES, 0)).trim();
+  }
+  return {
+    ...sysctls,
+    read(key) {
+      try {
+        return readOpen(key);
+      } catch {
+        // The file of a deleted or renamed link fails, even if a new link has that name. A plain read has the answer or the error.
+        const fd = files.get(key);
+        if (fd !== undefined) closeSync(fd);
+        files.delete(key);
+        return sysctls.read(key);
+      }
+    },
+    [Symbol.dispose]: close,
+  };
+}
 
 function failure(what: string, key: string, cause: unknown): BrokerError {
   const denied = hasCode(cause, "EACCES", "EPERM", "EROFS");
