@@ -31,6 +31,7 @@ export function signalInput(socket: number, came: () => void): InputSignal {
   socketCalls.fcntl(socket, F_SETOWN, process.pid);
   return {
     arm() {
+      if (armed) return;
       armed = true;
       set(NONBLOCK | O_ASYNC);
     },

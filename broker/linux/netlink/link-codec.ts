@@ -15,12 +15,11 @@ import {
   type NetlinkRequest,
   type Message,
   attribute,
-  eachAttribute,
+  attributeStarts,
   flag,
   messageType,
   nested,
   readAttributes,
-  readText,
   text,
   uint32,
 } from "./netlink-codec.ts";
@@ -72,33 +71,32 @@ export const everyAddress = (): Buffer => Buffer.alloc(ADDRESS_BYTES);
 
 export function readLink({ type, body }: Message): (LinkEntry & PortLink) | undefined {
   if (type !== messageType.newLink || body.length < LINK_BYTES) return undefined;
-  // A link has more than a hundred attributes, and an ACK may wait for it. Only the wanted ones get a buffer.
-  const inside = (start: number, end: number): number[] => {
-    const starts: number[] = [];
-    eachAttribute(body, start, end, (name, at) => (starts[name] = at));
-    return starts;
-  };
-  const endOf = (at: number): number => at - 4 + body.readUInt16LE(at - 4);
+  // A link has more than a hundred attributes, and an ACK may wait for it. Only the wanted ones are read.
+  const view = new DataView(body.buffer, body.byteOffset, body.length);
+  const endOf = (at: number): number => at - 4 + view.getUint16(at - 4, true);
   const nestedAt = (at: number | undefined): number[] =>
-    at === undefined ? [] : inside(at, endOf(at));
-  const bytes = (at: number | undefined) => (at === undefined ? at : body.subarray(at, endOf(at)));
-  const number = (at: number | undefined) => (at === undefined ? at : body.readInt32LE(at));
+    at === undefined ? [] : attributeStarts(body, at, endOf(at));
+  // The kernel ends each text with one zero.
+  const textAt = (at: number | undefined): string =>
+    at === undefined ? "" : body.toString("utf8", at, endOf(at) - 1);
+  const number = (at: number | undefined) => (at === undefined ? at : view.getInt32(at, true));
   const isSet = (at: number | undefined): boolean => at !== undefined && body[at] === 1;
-  const own = inside(LINK_BYTES, body.length);
+  const own = attributeStarts(body, LINK_BYTES, body.length);
   const details = nestedAt(own[link.info]);
-  const isPort = readText(bytes(details[info.masterKind])) === "bridge";
+  const isPort = textAt(details[info.masterKind]) === "bridge";
   const port = isPort ? nestedAt(details[info.port]) : [];
-  const kind = readText(bytes(details[info.kind]));
-  const mac = bytes(own[link.mac]);
+  const kind = textAt(details[info.kind]);
+  const macAt = own[link.mac];
+  const mac = macAt === undefined ? undefined : body.subarray(macAt, endOf(macAt));
   const master = number(own[link.master]);
-  const up = (body.readUInt32LE(8) & IFF_UP) !== 0;
+  const up = (view.getUint32(8, true) & IFF_UP) !== 0;
   return {
-    index: body.readInt32LE(4),
-    name: readText(bytes(own[link.name])),
+    index: view.getInt32(4, true),
+    name: textAt(own[link.name]),
     kind,
     up,
     mtu: number(own[link.mtu]) ?? 0,
-    alias: readText(bytes(own[link.alias])),
+    alias: textAt(own[link.alias]),
     mac: mac?.length === 6 ? macFromBytes(mac) : undefined,
     master,
     bridge: isPort ? master : undefined,

@@ -100,7 +100,7 @@ export class NetlinkCalls implements Disposable {
       const datagram = this.read();
       if (datagram === "none") return { lost, more: false };
       if (datagram === "lost") lost = true;
-      else for (const message of readMessages(datagram)) each?.(message);
+      else if (each !== undefined) for (const message of readMessages(datagram)) each(message);
     }
     return { lost, more: true };
   }
@@ -132,7 +132,7 @@ export class NetlinkCalls implements Disposable {
     for (let status: number | undefined; status === undefined;) {
       const part = this.read();
       if (typeof part === "string") throw new Error(`${what}: the kernel's answer is incomplete`);
-      const messages = [...readMessages(part)];
+      const messages = readMessages(part);
       for (const message of messages) status ??= statusOf(message);
       check(status ?? 0, what);
       yield messages;

@@ -58,20 +58,22 @@ export interface NetlinkRequest {
 }
 
 /** Splits one datagram; what follows a length that does not fit is dropped, as the kernel itself does. */
-export function* readMessages(datagram: Buffer): Generator<Message> {
-  let offset = 0;
-  while (offset + HEADER_BYTES <= datagram.length) {
-    const length = datagram.readUInt32LE(offset);
-    if (length < HEADER_BYTES || offset + length > datagram.length) return;
-    yield {
-      type: datagram.readUInt16LE(offset + 4),
-      flags: datagram.readUInt16LE(offset + 6),
-      sequence: datagram.readUInt32LE(offset + 8),
-      port: datagram.readUInt32LE(offset + 12),
+export function readMessages(datagram: Buffer): Message[] {
+  const messages: Message[] = [];
+  const view = new DataView(datagram.buffer, datagram.byteOffset, datagram.length);
+  for (let offset = 0; offset + HEADER_BYTES <= datagram.length;) {
+    const length = view.getUint32(offset, true);
+    if (length < HEADER_BYTES || offset + length > datagram.length) break;
+    messages.push({
+      type: view.getUint16(offset + 4, true),
+      flags: view.getUint16(offset + 6, true),
+      sequence: view.getUint32(offset + 8, true),
+      port: view.getUint32(offset + 12, true),
       body: datagram.subarray(offset + HEADER_BYTES, offset + length),
-    };
+    });
     offset += align(length);
   }
+  return messages;
 }
 
 export function writeMessage(
@@ -105,6 +107,19 @@ export function eachAttribute(
     found((bytes[at + 2] ?? 0) | (((bytes[at + 3] ?? 0) & 0x3f) << 8), at + 4, at + length);
     at += (length + 3) & ~3;
   }
+}
+
+/** Where each attribute's value starts, by type. For messages with many attributes of which few are read. */
+export function attributeStarts(bytes: Buffer, start: number, end: number): number[] {
+  const starts: number[] = [];
+  const view = new DataView(bytes.buffer, bytes.byteOffset, end);
+  for (let at = start; at + 4 <= end;) {
+    const length = view.getUint16(at, true);
+    if (length < 4 || at + length > end) break;
+    starts[view.getUint16(at + 2, true) & 0x3fff] = at + 4;
+    at += (length + 3) & ~3;
+  }
+  return starts;
 }
 
 /** Attributes behind a fixed part of `fixed` bytes, by type; of a repeated type the last one counts. */

@@ -1,8 +1,8 @@
 // Receives the frames that nftables rules log, with the bridge port on which each arrived (linux/netfilter/nfnetlink_log.h).
 
-import { type Mac, macFromBytes } from "#core/address/address.ts";
+import { macFromBytes } from "#core/address/address.ts";
 import type { FrameLog, LoggedFrame } from "#broker/node/port-kernel.ts";
-import { HEADER_BYTES, attribute, eachAttribute } from "#broker/linux/netlink/netlink-codec.ts";
+import { HEADER_BYTES, attribute, attributeStarts } from "#broker/linux/netlink/netlink-codec.ts";
 import type { NetlinkCalls } from "#broker/linux/netlink/netlink-calls.ts";
 
 const NFULNL_MSG_CONFIG = 0x401;
@@ -57,25 +57,21 @@ function next(socket: NetlinkCalls): LoggedFrame | undefined {
 }
 
 function readFrame(bytes: Buffer): LoggedFrame | undefined {
-  let prefix = "";
-  let etherType = 0;
-  let port: number | undefined;
-  let vlan: number | undefined;
-  let mac: Mac | undefined;
-  let packet: Buffer | undefined;
-  eachAttribute(bytes, HEADER_BYTES + 4, bytes.length, (type, start, end) => {
-    if (type === nfula.header) etherType = bytes.readUInt16BE(start);
-    else if (type === nfula.port) port = bytes.readUInt32BE(start);
-    // A kernel without CONFIG_BRIDGE_NETFILTER reports the port as the device.
-    else if (type === nfula.device) port ??= bytes.readUInt32BE(start);
-    else if (type === nfula.mac) mac = macFromBytes(bytes.subarray(start + 4, end));
-    else if (type === nfula.packet) packet = bytes.subarray(start, end);
-    else if (type === nfula.prefix) prefix = bytes.toString("latin1", start, end - 1);
-    else if (type === nfula.vlan)
-      eachAttribute(bytes, start, end, (inner, at) => {
-        if (inner === VLAN_TCI) vlan = bytes.readUInt16BE(at) & 0xfff;
-      });
-  });
+  const starts = attributeStarts(bytes, HEADER_BYTES + 4, bytes.length);
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const endOf = (at: number): number => at - 4 + view.getUint16(at - 4, true);
+  // A kernel without CONFIG_BRIDGE_NETFILTER reports the port as the device.
+  const port = starts[nfula.port] ?? starts[nfula.device];
+  const { [nfula.header]: header, [nfula.mac]: mac, [nfula.packet]: packet } = starts;
+  const { [nfula.prefix]: prefix, [nfula.vlan]: vlan } = starts;
   if (port === undefined || mac === undefined || packet === undefined) return undefined;
-  return { prefix, port, mac, etherType, vlan, packet };
+  const tag = vlan === undefined ? undefined : attributeStarts(bytes, vlan, endOf(vlan))[VLAN_TCI];
+  return {
+    prefix: prefix === undefined ? "" : bytes.toString("latin1", prefix, endOf(prefix) - 1),
+    port: view.getUint32(port),
+    mac: macFromBytes(bytes, mac + 4),
+    etherType: header === undefined ? 0 : view.getUint16(header),
+    vlan: tag === undefined ? undefined : view.getUint16(tag) & 0xfff,
+    packet: bytes.subarray(packet, endOf(packet)),
+  };
 }
