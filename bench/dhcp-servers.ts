@@ -8,7 +8,15 @@ import { openTap } from "#test/kit/tap.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
 import { Vms } from "./generator.ts";
-import { BRIDGE, type BenchNode, type BenchNodeOptions, type BenchPool, GATEWAY, LARGE_POOL, startNode } from "./node.ts";
+import {
+  BRIDGE,
+  type BenchNode,
+  type BenchNodeOptions,
+  type BenchPool,
+  GATEWAY,
+  LARGE_POOL,
+  startNode,
+} from "./node.ts";
 import { startPostgres } from "./postgres.ts";
 
 /** The VMs that a warm server has served before it is measured. */
@@ -121,7 +129,9 @@ async function keaCommand(
   leases: Readonly<Record<string, unknown>>,
 ): Promise<string[]> {
   const committed = JSON.parse(await readFile(join(import.meta.dirname, "kea-dhcp4.json"), "utf8"));
-  const subnet4 = [{ ...committed.Dhcp4.subnet4[0], subnet, pools: [{ pool: `${first} - ${last}` }] }];
+  const subnet4 = [
+    { ...committed.Dhcp4.subnet4[0], subnet, pools: [{ pool: `${first} - ${last}` }] },
+  ];
   const conf = { Dhcp4: { ...committed.Dhcp4, subnet4, "lease-database": leases } };
   const path = join(folder, "kea.json");
   await writeFile(path, JSON.stringify(conf));

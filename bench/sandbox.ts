@@ -5,7 +5,14 @@ import { messageTypes } from "#broker/dhcp/message.ts";
 import { options, readOption } from "#broker/dhcp/options.ts";
 import { type Packet, decodePacket } from "#broker/dhcp/packet.ts";
 import { writeIpHeader } from "#broker/linux/packets/ip-datagram.ts";
-import { type Ip, type Mac, ip, ipv4FromUint, ipv4ToUint, macToBytes } from "#core/address/address.ts";
+import {
+  type Ip,
+  type Mac,
+  ip,
+  ipv4FromUint,
+  ipv4ToUint,
+  macToBytes,
+} from "#core/address/address.ts";
 import { libcCall } from "#io/libc-call.ts";
 import { type ClientPacket, clientPacket } from "#test/kit/client-packet.ts";
 import { replyIn, requestFrame } from "#test/kit/dhcp-wire.ts";
@@ -18,7 +25,14 @@ const TRIES = 30;
 const POLLIN = 1;
 const ETHER = { type: 12, payload: 14, ipv4: 0x0800, arp: 0x0806 };
 /** RFC 826, for Ethernet and IPv4. The offsets are from the frame's start. */
-const ARP = { head: [0, 1, 8, 0, 6, 4, 0], operation: 21, sender: 22, target: 38, request: 1, reply: 2 };
+const ARP = {
+  head: [0, 1, 8, 0, 6, 4, 0],
+  operation: 21,
+  sender: 22,
+  target: 38,
+  request: 1,
+  reply: 2,
+};
 /** RFC 792. */
 const ICMP = { protocol: 1, protocolAt: 23, at: 34, size: 8, echo: 8, reply: 0 };
 const BROADCAST = Buffer.alloc(6, 0xff);
@@ -49,7 +63,11 @@ export class Sandbox {
     const gatewayMac = this.#ask("ARP request", request, (frame) =>
       isArp(frame, ARP.reply) ? frame.subarray(ARP.sender, ARP.sender + 6) : undefined,
     );
-    const echo = this.#frame(gatewayMac, ETHER.ipv4, Buffer.alloc(ICMP.at + ICMP.size - ETHER.payload));
+    const echo = this.#frame(
+      gatewayMac,
+      ETHER.ipv4,
+      Buffer.alloc(ICMP.at + ICMP.size - ETHER.payload),
+    );
     const flow = { source: ipv4ToUint(this.address), destination: ipv4ToUint(gateway) };
     writeIpHeader(echo.subarray(ETHER.payload), flow, ICMP.protocol, echo.length - ETHER.payload);
     echo[ICMP.at] = ICMP.echo;

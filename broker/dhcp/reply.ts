@@ -98,7 +98,7 @@ function fitting(
 function bootServerOf({ fields, boot }: DhcpReply): number {
   if (boot?.server !== undefined) return ipv4ToUint(boot.server);
   const server = fields.find(({ code }) => code === options.serverIdentifier.code)?.value;
-  return server === undefined ? 0 : uint32.decode(server) ?? 0;
+  return server === undefined ? 0 : (uint32.decode(server) ?? 0);
 }
 
 function headerOf(reply: DhcpReply): PacketHeader {

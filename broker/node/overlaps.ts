@@ -17,6 +17,8 @@ export function overlapProblems(
   return links.flatMap(({ name, addresses }) => {
     if (own.includes(name)) return [];
     const other = addresses
+      // Every tap has a link-local address, which is slow to parse and is in no pool.
+      .filter(({ ip }) => !ip.startsWith("fe80:"))
       .map(({ ip, length }) => prefixOf(ip, length))
       .find(
         (one) => !isSingle(one) && blocksOf(network).some(({ subnet }) => overlaps(subnet, one)),

@@ -30,8 +30,7 @@ export function withoutLength(text: string): string {
 }
 
 /** Whether the text is an address in the form that {@link parseIp} answers with. */
-export const isIp = (text: string): text is Ip =>
-  parseIp(text) === text;
+export const isIp = (text: string): text is Ip => parseIp(text) === text;
 
 /** Like {@link parseIp} for text that is known to be an address; throws a RangeError that names it otherwise. */
 export function ip(text: string): Ip {

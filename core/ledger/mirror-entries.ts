@@ -37,9 +37,11 @@ const PLACES = 2 ** 21;
 export function* mirrorSteps(leases: readonly Lease[]): Steps<MirrorEntry[]> {
   const rows: MirrorEntry[] = [];
   const taken = new Set<Mac>();
-  for (const [index, lease] of leases.entries()) {
+  // Each new VM rebuilds the rows, and an iterator in a generator costs more than the rest of a row.
+  for (let index = 0; index < leases.length; index++) {
     if (index % STEP === STEP - 1) yield;
-    if (lease.state !== "leased" || ipFamily(lease.ip) !== 4) continue;
+    const lease = leases[index];
+    if (lease?.state !== "leased" || ipFamily(lease.ip) !== 4) continue;
     const known = lease.owner?.kind === "guest" ? lease.owner.mac : lease.mac;
     const mac = known === undefined || taken.has(known) ? placeholderMac(lease.ip) : known;
     taken.add(mac);
@@ -55,15 +57,16 @@ export const mirrorEntries = (leases: Iterable<Lease>): MirrorEntry[] =>
 /** By address. Numbers are sorted many times faster than rows: each is an address with its row's place behind it. */
 function* sorted(rows: readonly MirrorEntry[]): Steps<MirrorEntry[]> {
   const keys = new Float64Array(rows.length);
-  for (const [place, { ip }] of rows.entries()) {
+  for (let place = 0; place < rows.length; place++) {
     if (place % STEP === STEP - 1) yield;
-    keys[place] = ipv4ToUint(ip) * PLACES + place;
+    const row = rows[place];
+    if (row !== undefined) keys[place] = ipv4ToUint(row.ip) * PLACES + place;
   }
   keys.sort();
   const inOrder: MirrorEntry[] = [];
-  for (const [index, key] of keys.entries()) {
+  for (let index = 0; index < keys.length; index++) {
     if (index % STEP === STEP - 1) yield;
-    const row = rows[key % PLACES];
+    const row = rows[(keys[index] ?? 0) % PLACES];
     if (row !== undefined) inOrder.push(row);
   }
   return inOrder;
