@@ -15,7 +15,7 @@ test("a reading shows the present value of the link that has the name now", () =
   expect(sysctls.read(KEY)).toBeUndefined();
   run("ip link add br0 type bridge");
   expect(sysctls.read(KEY)).toBe("0");
-  sysctls.write(KEY, 1);
+  sysctls.write(KEY, "1");
   expect(sysctls.read(KEY)).toBe("1");
   run("ip link set br0 name old");
   run("ip link add br0 type bridge");
