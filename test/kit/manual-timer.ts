@@ -15,7 +15,13 @@ export function manualTimer(): ManualTimer {
   return {
     now: () => now,
     after(time, action) {
-      const one = { at: now + time, end: () => void (waiting.delete(one), action()) };
+      const one = {
+        at: now + time,
+        end() {
+          waiting.delete(one);
+          action();
+        },
+      };
       waiting.add(one);
       return () => void waiting.delete(one);
     },
