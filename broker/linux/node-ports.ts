@@ -1,7 +1,7 @@
 // The machine as node set-up needs it: links, sysctls, iptables and what must outlive the broker.
 
 import type { Family } from "#core/address/address.ts";
-import type { NodeFirewall, NodePorts } from "#broker/node/machine.ts";
+import type { ChainName, NodeFirewall, NodePorts } from "#broker/node/machine.ts";
 import { readBootId } from "./boot.ts";
 import { legacyTableSizes, nftChainSizes } from "./chain-sizes.ts";
 import { legacyTables, openFirewall } from "./firewall.ts";
@@ -14,7 +14,7 @@ import { type Warnings, openNodeMemory } from "./node-memory.ts";
 import { protocol } from "#broker/linux/netlink/netlink-calls.ts";
 import { type ChangeCount, countChanges, untilChanged } from "#broker/linux/netlink/unchanged.ts";
 import { openRouting } from "./routing.ts";
-import { sysctls } from "./sysctl.ts";
+import { openSysctls, sysctls } from "./sysctl.ts";
 
 /** RTNLGRP_LINK, IPV4_IFADDR, IPV6_IFADDR (rtnetlink.h). */
 const LINKS = [1, 5, 9];
@@ -45,12 +45,12 @@ export function rememberNodePorts(ports: NodePorts, setsPort?: number): NodePort
   using undo = new DisposableStack();
   const links = undo.use(countChanges({ protocol: protocol.route, groups: LINKS }));
   const rules = undo.use(countRuleChanges(setsPort));
+  const settings = undo.use(openSysctls());
   const held = undo.move();
   const remembered = (firewall: NodeFirewall, family: Family): NodeFirewall => ({
     ...firewall,
     watch: (changed) => watchChanges(rules, changed),
-    sizes: (backend, chains) =>
-      backend === "legacy" ? legacyTableSizes(family) : nftChainSizes(chains, family),
+    sizes: rememberSizes(rules, family),
     // Nobody tells of the legacy tables.
     observe: untilChanged(
       () => (legacyTables(family) === "" ? rules.count() : undefined),
@@ -59,10 +59,23 @@ export function rememberNodePorts(ports: NodePorts, setsPort?: number): NodePort
   });
   return {
     ...ports,
+    sysctls: settings,
     links: { ...ports.links, observe: untilChanged(links.count, () => ports.links.observe()) },
     firewall: remembered(ports.firewall, 4),
     ipv6: { ...ports.ipv6, firewall: remembered(ports.ipv6.firewall, 6) },
     [Symbol.dispose]: () => held.dispose(),
+  };
+}
+
+/** The sizes of nftables chains are read again only after a notification. */
+function rememberSizes(rules: ChangeCount, family: Family): NonNullable<NodeFirewall["sizes"]> {
+  let known: { count: number | undefined; chains: readonly ChainName[]; sizes: string } | undefined;
+  return (backend, chains) => {
+    if (backend === "legacy") return legacyTableSizes(family);
+    const count = rules.count();
+    if (count === undefined || known?.count !== count || known.chains !== chains)
+      known = { count, chains, sizes: nftChainSizes(chains, family) };
+    return known.sizes;
   };
 }
 
