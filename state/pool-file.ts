@@ -179,8 +179,13 @@ export async function readPoolFile(path: string): Promise<PoolFile | undefined> 
   const content = await readBounded(path, MAX_BYTES).catch((thrown: unknown) => {
     throw failure("read", path, thrown);
   });
-  return content === undefined ? undefined : parsePoolFile(content, path);
+  if (content === undefined) return undefined;
+  if (lastRead?.content !== content) lastRead = { content, file: parsePoolFile(content, path) };
+  return lastRead.file;
 }
+
+/** A start reads the file three times, and it may list thousands of addresses. */
+let lastRead: { readonly content: string; readonly file: PoolFile } | undefined;
 
 /** Reads the text of a pool file; `path` is for messages. */
 export function parsePoolFile(json: string, path: string): PoolFile {
