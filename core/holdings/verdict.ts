@@ -81,19 +81,19 @@ const DRAINED: Reason = { code: "drained", why: "the node is being drained" };
 const ARRIVING: Reason = { code: "arriving", why: "its address is on its way here" };
 
 export function verdictOn(facts: Facts, subject: Subject = "any"): Verdict {
-  const ofNode = verdictFor(nodeReason(facts));
-  const reason = ofNode.answer === "refuse" ? undefined : addressReason(facts, subject);
-  return reason === undefined ? ofNode : verdictFor(reason);
+  const ofNode = nodeReason(facts);
+  const isRefused = ofNode !== undefined && REASONS[ofNode.code].answer === "refuse";
+  const ofAddress = isRefused || subject === "any" ? undefined : addressReason(facts, subject);
+  const reason = ofAddress ?? ofNode;
+  return reason === undefined ? ALLOCATE : verdictFor(reason);
 }
 
-function verdictFor(reason: Reason | undefined): Verdict {
-  if (reason === undefined) return ALLOCATE;
+function verdictFor(reason: Reason): Verdict {
   const row: Row = REASONS[reason.code];
   return row.answer === "allocate" ? ALLOCATE : { ...row, ...reason, answer: row.answer };
 }
 
-function addressReason({ withheld = [] }: Facts, subject: Subject): Reason | undefined {
-  if (subject === "any") return undefined;
+function addressReason({ withheld = [] }: Facts, subject: Exclude<Subject, "any">): Reason | undefined {
   if (subject === "all") return withheld.length > 0 ? WITHHELD : undefined;
   const { ip, holdings } = subject;
   if (withheld.some((block) => containsIp(block, ip))) return WITHHELD;
