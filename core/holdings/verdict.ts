@@ -93,7 +93,10 @@ function verdictFor(reason: Reason): Verdict {
   return row.answer === "allocate" ? ALLOCATE : { ...row, ...reason, answer: row.answer };
 }
 
-function addressReason({ withheld = [] }: Facts, subject: Exclude<Subject, "any">): Reason | undefined {
+function addressReason(
+  { withheld = [] }: Facts,
+  subject: Exclude<Subject, "any">,
+): Reason | undefined {
   if (subject === "all") return withheld.length > 0 ? WITHHELD : undefined;
   const { ip, holdings } = subject;
   if (withheld.some((block) => containsIp(block, ip))) return WITHHELD;

@@ -1,8 +1,9 @@
 // Changes and reads the elements of nftables sets over an open netlink socket (linux/netfilter/nf_tables.h).
 
-import { type Ip, type Mac, ipv4ToUint, macFromBytes, macToBytes } from "#core/address/address.ts";
+import { type Ip, type Mac, ipv4ToUint, macFromBytes, writeMac } from "#core/address/address.ts";
 import type { ElementChange, NftSets, SetName } from "#broker/node/port-kernel.ts";
 import {
+  HEADER_BYTES,
   NESTED,
   attribute,
   eachAttribute,
@@ -89,6 +90,8 @@ interface SetLayout {
   /** The start of a message's body: family, table and set. */
   readonly name: Buffer;
   readonly keyBytes: number;
+  /** Where each field of a key starts. */
+  readonly offsets: readonly number[];
 }
 const layouts = new WeakMap<SetName, SetLayout>();
 
@@ -104,8 +107,9 @@ function layoutOf(set: SetName): SetLayout {
     attribute(list.table, text(set.table)),
     attribute(list.set, text(set.set)),
   ]);
-  const padded = set.type.reduce((sum, field) => sum + bytesOf(field), 0);
-  const layout = { name, keyBytes: set.type.join() === "ether_addr" ? 6 : padded };
+  let padded = 0;
+  const offsets = set.type.map((field) => (padded += bytesOf(field)) - bytesOf(field));
+  const layout = { name, offsets, keyBytes: set.type.join() === "ether_addr" ? 6 : padded };
   layouts.set(set, layout);
   return layout;
 }
@@ -117,40 +121,37 @@ function writeChange(
   start: number,
   { op, set, keys }: ElementChange,
 ): number {
-  const { name, keyBytes } = layoutOf(set);
+  const { name, keyBytes, offsets } = layoutOf(set);
   const elementBytes = KEY_DEPTH * 4 + ((keyBytes + 3) & ~3);
   const listBytes = 4 + keys.length * elementBytes;
-  let at = start;
-  const word = (low: number, high = 0): void => {
-    view.setUint32(at, low | (high << 16), true);
-    at += 4;
-  };
-  word(16 + name.length + listBytes);
-  word(message[op], flag.request | (op === "add" ? flag.create : 0));
-  // Sequence number and port.
-  word(0);
-  word(0);
-  batch.set(name, at);
-  at += name.length;
-  word(listBytes, list.elements | NESTED);
+  const listAt = start + HEADER_BYTES + name.length;
+  // The sequence number, the port and all padding stay zero.
+  batch.fill(0, start, listAt + listBytes);
+  view.setUint32(start, listAt + listBytes - start, true);
+  view.setUint16(start + 4, message[op], true);
+  view.setUint16(start + 6, flag.request | (op === "add" ? flag.create : 0), true);
+  batch.set(name, start + HEADER_BYTES);
+  // An attribute's header is its length, then its type.
+  view.setUint32(listAt, listBytes | ((list.elements | NESTED) << 16), true);
+  let element = listAt + 4;
   for (const key of keys) {
-    word(elementBytes, 1 | NESTED);
-    word(elementBytes - 4, 1 | NESTED);
-    word(4 + keyBytes, 1);
+    view.setUint32(element, elementBytes | ((1 | NESTED) << 16), true);
+    view.setUint32(element + 4, (elementBytes - 4) | ((1 | NESTED) << 16), true);
+    view.setUint32(element + 8, (4 + keyBytes) | (1 << 16), true);
     const values = key.split(" . ");
-    set.type.forEach((field, index) => {
+    for (let index = 0; index < offsets.length; index++) {
+      const field = set.type[index];
       const value = values[index];
-      if (field === "ether_addr") {
-        batch.set(macToBytes(value as Mac), at);
-        view.setUint16(at + 6, 0);
-      } else if (field === "ifname") batch.fill(0, at, at + 16).write(value ?? "", at, 15);
+      const at = element + KEY_DEPTH * 4 + (offsets[index] ?? 0);
+      if (field === "ether_addr") writeMac(batch, at, value as Mac);
+      else if (field === "ifname") batch.write(value ?? "", at, 15);
       else if (field === "ipv4_addr") view.setUint32(at, ipv4ToUint(value as Ip));
       else if (field === "ipv6_addr") batch.set(ipBytes(value as Ip), at);
       else view.setUint32(at, Number(value), true);
-      at += bytesOf(field);
-    });
+    }
+    element += elementBytes;
   }
-  return at;
+  return element;
 }
 
 function readKey({ type }: SetName, key: Buffer): string {
