@@ -47,13 +47,21 @@ test.each(RELEASES)("the leases of $commit are as that release listed them", asy
   const views = [...leaseViews(ledger, poolOf((await readPoolFile(at("pool.json")))!), 0)];
   const listed = fixtureJson(`${commit}/leases.json`);
   expect(views).toHaveLength(listed.length);
-  for (const { since, until, port: _seenLive, vmState: _alsoLive, ...lease } of listed) {
+  // The twin follows from the prefix; ipv6-release.test.ts checks it.
+  for (const {
+    since,
+    until,
+    port: _seenLive,
+    vmState: _alsoLive,
+    ipv6: _twin,
+    ...lease
+  } of listed) {
     // 382ccd24 showed the placeholder MAC of a floating address.
     if (lease.owner.endsWith("(floating)")) {
       lease.ownerParts = { kind: "guest" };
       delete lease.mac;
     }
-    const times = { since: Date.parse(since), ...(until && { until: Date.parse(until) }) };
+    const times = { since: +new Date(since), ...(until && { until: +new Date(until) }) };
     expect(views.find(({ ip }) => ip === lease.ip)).toMatchObject({ ...lease, ...times });
   }
   expect(await open()).toEqual(first);

@@ -11,6 +11,7 @@ export const RELEASES = [
   { commit: "38001671", hasCluster: true },
   { commit: "a7482ab1", hasCluster: true },
   { commit: "382ccd24", hasCluster: true },
+  { commit: "2e6e37c4", hasCluster: true },
 ];
 
 const ROOT = resolve(import.meta.dirname, "../..");

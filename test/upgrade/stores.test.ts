@@ -37,7 +37,10 @@ describe.each(RELEASES.filter(({ hasCluster }) => hasCluster))("$commit", ({ com
       status: { allocatedCIDR: "10.200.0.16/28" },
     });
   });
+});
 
+// Later releases write the embedded store as 382ccd24 does.
+describe.each(["38001671", "a7482ab1", "382ccd24"])("%s", (commit) => {
   test.each(["folder", "backup"])("the embedded store, from its %s", async (source) => {
     await using stack = new AsyncDisposableStack();
     const node = await addNode(await openSite(stack), 1, DIST);
