@@ -11,6 +11,13 @@ import {
   reservationsAnswer,
 } from "./reservations.ts";
 import {
+  type AttachAnswer,
+  type AttachRequest,
+  type DetachAnswer,
+  attachAnswer,
+  detachAnswer,
+} from "./vm-ports.ts";
+import {
   type VmAnswer,
   type VmReleaseAnswer,
   type VmRequest,
@@ -61,6 +68,12 @@ const MAX_LINE_LENGTH = 64 * 1024;
 const FSCK_LIMIT_MS = 600_000;
 const BROKER = "the broker";
 
+/** A VM waits up to 45 s for the address that it has on another node. */
+const ATTACH_LIMIT_MS = 60_000;
+
+const portsPath = (name: string, port: string | undefined): string =>
+  `/v1/vms/${encodeURIComponent(name)}/ports${port === undefined ? "" : `/${encodeURIComponent(port)}`}`;
+
 export interface ApiClient {
   status(): Promise<StatusAnswer>;
   settings(): Promise<SettingsAnswer["settings"]>;
@@ -80,6 +93,9 @@ export interface ApiClient {
   setVm(name: string, request: VmRequest): Promise<VmAnswer>;
   removeVm(name: string): Promise<VmAnswer>;
   releaseVm(name: string): Promise<VmReleaseAnswer>;
+  attachVm(name: string, port: string, request: AttachRequest): Promise<AttachAnswer>;
+  /** Without `port`, all ports of the VM. */
+  detachVm(name: string, port?: string): Promise<DetachAnswer>;
   /** Says which virtual machine the guest on this address is; with an empty text, that nobody knows. */
   labelGuest(ip: string, vmID: string): Promise<LabelAnswer>;
   /** Compares the ledger with what is there; with `repair` the differences are mended. */
@@ -148,6 +164,12 @@ export function createApiClient(socketPath: string): ApiClient {
     removeVm: (name) => call(vmAnswer, "DELETE", `/v1/vms/${encodeURIComponent(name)}`),
     releaseVm: (name) =>
       call(vmReleaseAnswer, "DELETE", `/v1/vms/${encodeURIComponent(name)}/leases`),
+    attachVm: (name, port, request) =>
+      call(attachAnswer, "PUT", portsPath(name, port), {
+        body: JSON.stringify(request),
+        patience: ATTACH_LIMIT_MS,
+      }),
+    detachVm: (name, port) => call(detachAnswer, "DELETE", portsPath(name, port)),
     labelGuest: (ip, vmID) =>
       call(labelAnswer, "PUT", `/v1/leases/${encodeURIComponent(ip)}/vm`, {
         body: JSON.stringify({ vmID }),

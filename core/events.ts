@@ -25,6 +25,7 @@ export interface GrowthEvent {
 export type PortDropReason =
   | "mac-in-use"
   | "mac-known"
+  | "mac-foreign"
   | "pool-reserve"
   | "address"
   | "vlan"

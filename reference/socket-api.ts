@@ -26,6 +26,10 @@ const MEANINGS: Readonly<Record<RouteName, string>> = {
   setVm: "Replaces the given lists of a VM's record, as `vm set` does. Refuses unknown keys.",
   removeVm: "Removes a VM's record and its reservations.",
   releaseVm: "Ends a VM's DHCP leases, as `vm release` does.",
+  attachVm:
+    "[Attaches](reference/attach.md) the port to the VM, as `vm attach` does. The body is optional. Refuses unknown keys.",
+  detachVmPort: "Takes the port off the bridge and ends its lease. Returns `{name, released}`.",
+  detachVm: "The same for all ports of the VM, as `vm detach` does.",
   events:
     "A stream of [events](events.md) as server-sent events. `replay=0` leaves out the recent ones.",
   history:

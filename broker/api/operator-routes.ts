@@ -11,9 +11,11 @@ import {
 } from "#api/blocks.ts";
 import { type HistoryAnswer, type HistoryQuery, MAX_HISTORY_ENTRIES } from "#api/history.ts";
 import type { SettingsAnswer } from "#api/settings.ts";
+import type { VmPortHandlers } from "#api/vm-ports.ts";
 import { BrokerError } from "#core/errors.ts";
 
 export interface OperatorHandlers {
+  readonly vmPorts: VmPortHandlers;
   settings(): SettingsAnswer["settings"];
   history(query: HistoryQuery): Promise<HistoryAnswer>;
   addBlock(request: BlockRequest): Promise<BlockAnswer>;

@@ -32,9 +32,11 @@ export async function inputOf(
 ): Promise<{ readonly body: unknown; readonly query: URLSearchParams }> {
   const keys = keysOf(name);
   if (keys.body !== undefined) {
-    const body = await (keys.body.includes("dryRun")
-      ? readJson(request)
-      : readAction(request, query));
+    const { "content-length": length = "0", "transfer-encoding": encoding } = request.headers;
+    const isLeftOut = keys.isBodyOptional && length === "0" && encoding === undefined;
+    const body = isLeftOut
+      ? {}
+      : await (keys.body.includes("dryRun") ? readJson(request) : readAction(request, query));
     const { values, warnings } = readBodyKeys(body, query, keys.body);
     if (keys.isStrict && warnings.length > 0)
       throw new BrokerError("invalid-request", "the request has an unknown key", {

@@ -8,6 +8,8 @@ interface Route {
   readonly query?: readonly string[];
   /** Unknown keys are refused. Older routes only warn, because earlier releases accepted them. */
   readonly isStrict?: true;
+  /** No body counts as `{}`. */
+  readonly isBodyOptional?: true;
 }
 
 export const routes = [
@@ -44,6 +46,16 @@ export const routes = [
   },
   { method: "DELETE", path: "/v1/vms/{name}", name: "removeVm" },
   { method: "DELETE", path: "/v1/vms/{name}/leases", name: "releaseVm" },
+  {
+    method: "PUT",
+    path: "/v1/vms/{name}/ports/{port}",
+    name: "attachVm",
+    body: ["mac", "ip", "incoming"],
+    isStrict: true,
+    isBodyOptional: true,
+  },
+  { method: "DELETE", path: "/v1/vms/{name}/ports/{port}", name: "detachVmPort" },
+  { method: "DELETE", path: "/v1/vms/{name}/ports", name: "detachVm" },
   { method: "GET", path: "/v1/events", name: "events", query: ["replay"] },
   {
     method: "GET",
@@ -76,7 +88,9 @@ export type RouteMatch =
   | {
       readonly kind: "found";
       readonly name: RouteName;
+      /** What stands in the place of `{ip}` or `{name}`; empty for a path without one. */
       readonly argument: string;
+      readonly port?: string;
       readonly query: URLSearchParams;
     }
   | { readonly kind: "wrong-method"; readonly allowed: readonly string[] }
@@ -92,13 +106,15 @@ export function findRoute(method: string, target: string): RouteMatch {
   const path = mark < 0 ? target : target.slice(0, mark);
   const allowed: string[] = [];
   for (const route of routes) {
-    const argument = argumentOf(route.path, path);
-    if (argument === undefined) continue;
+    const found = argumentsOf(route.path, path);
+    if (found === undefined) continue;
+    const [argument = "", port] = found;
     if (route.method === method)
       return {
         kind: "found",
         name: route.name,
         argument,
+        ...(port === undefined ? {} : { port }),
         query: new URLSearchParams(mark < 0 ? "" : target.slice(mark + 1)),
       };
     allowed.push(route.method);
@@ -106,13 +122,18 @@ export function findRoute(method: string, target: string): RouteMatch {
   return allowed.length > 0 ? { kind: "wrong-method", allowed } : { kind: "unknown" };
 }
 
-/** What stands in the place of `{ip}` or `{name}`; empty for a path without one; undefined when the path is another. */
-function argumentOf(pattern: string, path: string): string | undefined {
-  if (!pattern.includes("{")) return pattern === path ? "" : undefined;
-  const [before = "", behind = ""] = pattern.split(/\{\w+\}/);
-  if (!path.startsWith(before) || !path.endsWith(behind)) return undefined;
-  const argument = path.slice(before.length, path.length - behind.length);
-  if (argument === "" || argument.includes("/")) return undefined;
+/** What stands in the places of the pattern's variables; undefined when the path is another. */
+function argumentsOf(pattern: string, path: string): readonly string[] | undefined {
+  if (!pattern.includes("{")) return pattern === path ? [] : undefined;
+  const [wanted, given] = [pattern.split("/"), path.split("/")];
+  const isVariable = (place: number): boolean => wanted[place]?.startsWith("{") === true;
+  const matches = (part: string, place: number): boolean =>
+    isVariable(place) ? part !== "" : part === wanted[place];
+  if (wanted.length !== given.length || !given.every(matches)) return undefined;
+  return given.filter((_, place) => isVariable(place)).map(decoded);
+}
+
+function decoded(argument: string): string {
   try {
     return decodeURIComponent(argument);
   } catch {
@@ -122,7 +143,7 @@ function argumentOf(pattern: string, path: string): string | undefined {
 }
 
 /** The keys that a route reads from its JSON body or from its query. */
-export function keysOf(name: RouteName): Pick<Route, "body" | "query" | "isStrict"> {
+export function keysOf(name: RouteName): Omit<Route, "method" | "path" | "name"> {
   const route: Route | undefined = routes.find((one) => one.name === name);
   return route ?? {};
 }

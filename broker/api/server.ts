@@ -137,6 +137,13 @@ async function answer(
       return handlers.reservations.vms.remove(match.argument, (vm) => sendWhole(response, vm));
     case "releaseVm":
       return handlers.reservations.vms.release(match.argument, (vm) => sendWhole(response, vm));
+    case "attachVm":
+      return handlers.vmPorts.attach(match.argument, match.port ?? "", body, (attached) =>
+        sendWhole(response, attached),
+      );
+    case "detachVm":
+    case "detachVmPort":
+      return handlers.vmPorts.detach(match.argument, match.port, (vm) => sendWhole(response, vm));
     case "labelGuest":
       return handlers.labelGuest(readIp(match.argument), labelOf(body), (labelled) =>
         sendWhole(response, labelled),

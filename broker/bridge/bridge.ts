@@ -21,6 +21,7 @@ import { isServed } from "#core/ledger/static-hosts.ts";
 import type { CocoonList } from "#broker/cocoon/list.ts";
 import type { PortLinks } from "#broker/node/port-kernel.ts";
 import { AdditionalMacs, type MacFile } from "./additional-macs.ts";
+import { AttachedPorts } from "./attached-ports.ts";
 import { type ClaimOptions, claimPort } from "./claims.ts";
 import { CniPorts } from "./cni-ports.ts";
 import { BridgeLinks, type PortPeer } from "./links.ts";
@@ -28,6 +29,8 @@ import { type Namespaces, Veths } from "./veths.ts";
 
 export interface BridgeOptions extends ClaimOptions {
   readonly name: string;
+  /** Differs in every boot and every network namespace. */
+  readonly boot: number;
   readonly links: PortLinks;
   readonly namespaces: Namespaces;
   readonly macFile: MacFile;
@@ -48,6 +51,7 @@ export class Bridge {
   readonly groups = new VmGroups();
   readonly cniPorts = new CniPorts(this.table.changed.ports);
   readonly links: BridgeLinks;
+  readonly attached: AttachedPorts;
   readonly charges: PortCharges;
   readonly veths: Veths;
   readonly additional: AdditionalMacs;
@@ -57,6 +61,7 @@ export class Bridge {
   constructor(options: BridgeOptions) {
     this.options = options;
     this.links = new BridgeLinks({ ...options, bridge: options.name, table: this.table });
+    this.attached = new AttachedPorts(this.table, options.boot);
     this.charges = new PortCharges(options);
     this.veths = new Veths(options.namespaces);
     this.additional = new AdditionalMacs(options.macFile);
@@ -111,10 +116,12 @@ export class Bridge {
   /** Updates the group of the MAC's VM, and marks the other members as changed. Only a port's own MAC stands for its VM. */
   regroup(mac: Mac): void {
     const { table } = this;
-    const link = this.links.get(table.presentOn(mac) ?? 0);
+    const link = this.links.get(table.servedOn(mac) ?? 0);
     const leases = this.leases.of(mac).filter(isOfGuest);
     const keys: string[] = [];
-    if (link !== undefined && mac === (link.peer?.mac ?? table.occupant(link.index)?.first)) {
+    const own =
+      link && (table.tiedMac(link.index) ?? link.peer?.mac ?? table.occupant(link.index)?.first);
+    if (link !== undefined && mac === own) {
       const name = this.options.ledger.vms.ofMac(mac)?.name ?? leases[0]?.guest?.vmID;
       const tap = vmOfTap(link.name);
       if (name !== undefined) keys.push(`name ${name}`);
@@ -158,9 +165,16 @@ export class Bridge {
   /** Only a veth needs a promise. Behind a veth, only the peer's MAC is the VM's own. */
   identify(mac: Mac, port: number | undefined): Identity | Promise<Identity> {
     const link = this.links.get(port ?? 0);
-    if (link?.peer === undefined || link.peer.namespace < 0)
-      return { vm: link && vmOfTap(link.name) };
-    return (link.peer.mac ?? mac) === mac ? this.#behind(link.peer) : {};
+    const isBehindVeth = link?.peer !== undefined && link.peer.namespace >= 0;
+    return isBehindVeth && (link.peer.mac ?? mac) !== mac ? {} : this.behind(port ?? 0);
+  }
+
+  /** Whose port it is, as CNI and Cocoon say. An attached port is its record's VM's, whatever its name. */
+  behind(port: number): Identity | Promise<Identity> {
+    const link = this.links.get(port);
+    if (this.table.tiedMac(port) !== undefined) return {};
+    if (link?.peer !== undefined && link.peer.namespace >= 0) return this.#behind(link.peer);
+    return { vm: link && vmOfTap(link.name) };
   }
 
   /** The Cocoon interface that holds the lease. */

@@ -61,6 +61,12 @@ export function routesFor(
   return [{ destination: prefixOf(ipv4FromUint(0), 0), router: gateway }, ...routes];
 }
 
+/** A default route among the routes also applies to guests that do not request them. */
+export const defaultRouter = (settings: readonly RouteSetting[], subnet: Prefix, gateway: Ip): Ip =>
+  routesFor(settings, subnet, gateway).find(
+    ({ destination, router }) => destination.length === 0 && router !== ipv4FromUint(0),
+  )?.router ?? gateway;
+
 function destinationOf(octets: Uint8Array, width: number): Prefix {
   let value = 0n;
   for (let index = 0; index < 4; index++) value = (value << 8n) | BigInt(octets[index] ?? 0);

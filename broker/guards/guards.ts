@@ -3,7 +3,7 @@
 import type { Ip, Mac } from "#core/address/address.ts";
 import type { BlockedPair } from "#core/decide/effects.ts";
 import type { Presence } from "#core/decide/reuse.ts";
-import { type Change, concernsVmRecord, ipOfKey } from "#core/ledger/record.ts";
+import { type Change, concernsVmRecord, ipOfKey, putVm } from "#core/ledger/record.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import type { Bridge } from "#broker/bridge/bridge.ts";
 import type { FindPort } from "#broker/dhcp/server.ts";
@@ -137,7 +137,12 @@ export function createGuards(options: GuardsOptions): Guards {
     return tables.repair(retry);
   }
   const nameOf = (port: number): string | undefined => links.get(port)?.name;
-  const problems = new PortProblems({ bridge, now, emit });
+  const problems = new PortProblems({
+    bridge,
+    now,
+    emit,
+    learnedPort: (mac) => kernel.learnedPort(mac),
+  });
   const containers = new DetachedContainers(bridge);
   const ports: PortGuards = new PortGuards({
     bridge,
@@ -231,11 +236,9 @@ export function createGuards(options: GuardsOptions): Guards {
         const ip = change.op === "delete" ? ipOfKey(change.key) : lease?.ip;
         if (lease?.attachment !== undefined) watch.findContainers();
         if (ip !== undefined) ports.setLease(ip, lease);
-        else if (change.op === "put" && change.record.kind === "vm")
-          for (const mac of change.record.vm.macs) table.changed.macs.add(mac);
+        else bridge.attached.follow(change, now());
       }
       if (changes.some(concernsVmRecord)) {
-        for (const mac of bridge.groups.macs()) table.changed.macs.add(mac);
         problems.permitted();
         if (grants.reload(rules)) upkeep.touch();
       }
@@ -272,6 +275,7 @@ export function createGuards(options: GuardsOptions): Guards {
       if (rules.isInCluster === true) ranBefore = ranJustBefore(kernel, now());
       markAlive();
       recallPorts(ports, kernel, answers, now());
+      for (const vm of ledger.vms.all()) bridge.attached.follow(putVm(vm), now());
       ipv6.locals.recall();
       rules = rulesOf(options, links.bridge?.mac);
       // The flags of running VMs stay as they are until the tables are written.

@@ -67,6 +67,12 @@ export function handleLoggedFrame(frame: LoggedFrame, options: LoggedFramesOptio
   const { port, mac, vlan, etherType } = frame;
   const prefix = frame.prefix as ReportPrefix;
   if (links.bridge === undefined || !links.isOnBridge(links.get(port))) return;
+  // A fork wakes with the MAC and address of its parent. Its frames must count as no evidence about the parent.
+  if ((table.tiedMac(port) ?? mac) !== mac && prefix !== "flood") {
+    if (prefix !== "solicit" && prefix !== "local")
+      problems.dropped({ port, mac, reason: "mac-foreign" });
+    return;
+  }
   if (prefix === "solicit") return vlan === undefined ? ipv6?.solicited?.(frame) : undefined;
   const source = ipv6 && etherType === ETH_P_IPV6 ? ipv6At(frame, IPV6_SOURCE) : undefined;
   if (prefix === "local") {

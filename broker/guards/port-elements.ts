@@ -18,15 +18,17 @@ export const element = (set: SetName, ...fields: readonly (string | number)[]): 
 
 export function macElements(table: PortTable, mac: Mac, leases: readonly Lease[]): SetElement[] {
   const elements: SetElement[] = [];
-  const holder = table.facts(table.holder(mac) ?? 0)?.name;
-  if (holder !== undefined)
-    elements.push(element(sets.taken, mac), element(sets.macs, holder, mac));
+  const holder = table.facts(table.holder(mac) ?? 0);
+  if (holder !== undefined) elements.push(element(sets.taken, mac));
+  // The peer of an attached veth may not send by itself.
+  if (holder !== undefined && (table.tiedMac(holder.index) ?? mac) === mac)
+    elements.push(element(sets.macs, holder.name, mac));
   const placement = table.placement(mac);
   if (placement !== undefined) {
     const { port, first, departedAt = 0 } = placement;
     elements.push(element(sets.placements, mac, port, first, Math.ceil(departedAt / SECOND) >>> 0));
   }
-  const port = table.facts(table.presentOn(mac) ?? 0)?.name;
+  const port = table.facts(table.servedOn(mac) ?? 0)?.name;
   const isStopped =
     port === undefined && placement !== undefined && placement.departedAt === undefined;
   if (isStopped && leases.some(isOfGuest)) elements.push(element(sets.stopped, mac));
@@ -54,7 +56,8 @@ export function portElements(table: PortTable, port: number, role: PortRole): Se
   if (role === "elsewhere")
     elements.push(element(sets.elsewhere, name), element(sets.unlimited, name));
   if (role === "vm") elements.push(element(sets.guarded, name));
-  if (role === "vm" && table.isOccupied(port)) elements.push(element(sets.occupied, name));
+  const hasMac = table.isOccupied(port) || table.tiedMac(port) !== undefined;
+  if (role === "vm" && hasMac) elements.push(element(sets.occupied, name));
   return elements;
 }
 

@@ -165,7 +165,7 @@ export class PortGuards {
     this.bridge.forgetIfIdle(mac);
     if (leases.length === 0 && table.placement(mac) !== undefined) this.#unbound.add(mac);
     else this.#unbound.delete(mac);
-    const port = table.presentOn(mac);
+    const port = table.servedOn(mac);
     if (port !== undefined)
       for (const { ip, owner } of leases) {
         if (owner?.kind === "guest") this.#classify(port);
@@ -197,7 +197,8 @@ export class PortGuards {
       this.vmPorts.delete(port);
       this.bridge.cniPorts.delete(port);
       this.bridge.charges.reset(port);
-    } else if (isOurs && link.kind === "tun") this.vmPorts.add(port);
+    } else if ((isOurs && link.kind === "tun") || this.bridge.table.tiedMac(port) !== undefined)
+      this.vmPorts.add(port);
     const isVm = this.vmPorts.has(port);
     const role = !isOurs && link?.bridge !== undefined ? "elsewhere" : isVm ? "vm" : "open";
     const elements = portElements(this.bridge.table, port, role);
@@ -223,7 +224,9 @@ export class PortGuards {
       elements.push(element(guardSets.taken, this.bridge.links.bridge.mac));
     tables.put(port, elements);
     const stranded =
-      isOurs || !this.bridge.table.isOccupied(port) ? [] : [...this.bridge.table.macsOn(port)];
+      isOurs || this.bridge.attached.changing.has(port) || !this.bridge.table.isOccupied(port)
+        ? []
+        : [...this.bridge.table.macsOn(port)];
     detached(
       port,
       stranded.find((mac) => this.bridge.leases.of(mac).length > 0),

@@ -21,7 +21,12 @@ const LISTED_LIMIT = 64;
 /** The host's networks are read at most this often. */
 const SITE_LIFETIME = 10 * SECOND;
 /** A clone causes these until it has left the MAC and the address of its snapshot. */
-const OF_CLONES: ReadonlySet<string> = new Set(["mac-in-use", "mac-known", "address"]);
+const OF_CLONES: ReadonlySet<string> = new Set([
+  "mac-in-use",
+  "mac-known",
+  "mac-foreign",
+  "address",
+]);
 
 export interface Drop {
   readonly port: number;
@@ -43,12 +48,15 @@ export interface PortProblemsOptions {
     Bridge,
     "table" | "links" | "leases" | "options" | "cniPorts" | "hasAddress"
   >;
+  readonly learnedPort: (mac: Mac) => number | undefined;
   readonly now: () => Millis;
   readonly emit: (event: BusinessEvent) => void;
 }
 
 interface Listed extends Pick<Drop, "port" | "mac" | "ip"> {
   readonly report: () => Report;
+  /** The port is attached, and its guest had not sent with its own MAC yet. */
+  readonly isWaking?: boolean;
   readonly at: Millis;
   readonly cause: string;
   /** The port's epoch at the time. */
@@ -77,7 +85,8 @@ export class PortProblems {
     const report = reason === "address" ? () => this.#explain(drop) : () => first;
     // Healthy VMs send LLDP all day, and a NAT inside a VM lets late segments of closed connections out unchanged.
     const isHarmless = reason === "protocol" || (drop.isLeftover === true && this.#works(port));
-    if (!isHarmless) this.#list(reason, { port, mac, ip, report });
+    const isWaking = reason === "mac-foreign" && !this.#usesOwnMac(port);
+    if (!isHarmless) this.#list(reason, { port, mac, ip, report, isWaking });
     const emit = (): void => {
       const { why, next } = report();
       const event = {
@@ -170,6 +179,10 @@ export class PortProblems {
       const where = holder === undefined ? bridge.options.name : `port ${this.#name(holder)}`;
       return problemOf("dropped frames/mac-in-use", { ...facts, where });
     }
+    if (reason === "mac-foreign") {
+      const own = bridge.table.tiedMac(drop.port) ?? "another";
+      return problemOf("dropped frames/mac-foreign", { ...facts, own });
+    }
     if (reason !== "address") return problemOf(`dropped frames/${reason}`, facts);
     if (ip === undefined) return problemOf("dropped frames/protocol", facts);
     const isOfCni = bridge.cniPorts.get(drop.port) !== undefined;
@@ -177,15 +190,23 @@ export class PortProblems {
     return sourceProblem(bridge, site, { ...facts, ip, lessee, twin, isOfCni });
   }
 
+  #usesOwnMac(port: number): boolean {
+    const own = this.#options.bridge.table.tiedMac(port);
+    return own !== undefined && this.#options.learnedPort(own) === port;
+  }
+
   #works(port: number): boolean {
     return this.#options.bridge.hasAddress(port);
   }
 
   /** A drop ends with its VM, and with its cause. */
-  #stillHarms({ port, mac, ip, cause, epoch, at }: Listed): boolean {
+  #stillHarms({ port, mac, ip, cause, epoch, at, isWaking }: Listed): boolean {
     const { table, leases, links } = this.#options.bridge;
     const facts = table.facts(port);
     if (facts?.carrier !== true || facts.epoch !== epoch) return false;
+    if (cause === "mac-foreign" && (table.tiedMac(port) ?? mac) === mac) return false;
+    if (isWaking === true)
+      return !this.#usesOwnMac(port) && this.#options.now() - at <= LISTED_FOR.cutOff;
     if (
       this.#options.now() - at >
       LISTED_FOR[this.#works(port) && OF_CLONES.has(cause) ? "working" : "cutOff"]

@@ -1,4 +1,4 @@
-// Extends the lease of a VM that does not renew it, if the VM still answers ARP for the address on its own port.
+// Extends the lease of a VM that does not renew it, if its port is attached or it still answers ARP for the address there.
 
 import type { Ip } from "#core/address/address.ts";
 import { decideExtend } from "#core/decide/vm-leases.ts";
@@ -30,16 +30,23 @@ export function createLeaseExtender(
 ): (signal: AbortSignal) => Promise<void> {
   const { leasing, bridge, kernel, gatewayOf, seconds } = options;
   const askedAt = new Map<Ip, Millis>();
+  async function extend(leases: readonly GuestLease[]): Promise<void> {
+    if (leases.length > 0)
+      await leasing.submit("SWEEP", (ledger, at) => decideExtend(ledger, leases, seconds(), at));
+  }
   return async (signal) => {
     const { now } = leasing.moment();
     for (const [ip, at] of askedAt) if (now - at >= RETRY) askedAt.delete(ip);
     const ending = new Map<Ip, GuestLease>();
+    const attached: GuestLease[] = [];
     for (const record of leasing.ledger.due(now + LEAD_TIME, 4 * SWEEP_LIMIT)) {
       if (record.kind !== "lease" || !isOfGuest(record.lease)) continue;
       const { lease } = record;
-      if (!askedAt.has(lease.ip) && !isProbe(lease) && bridge.isPresent(lease.mac))
+      if (bridge.table.tiedPort(lease.mac) !== undefined) attached.push(lease);
+      else if (!askedAt.has(lease.ip) && !isProbe(lease) && bridge.isPresent(lease.mac))
         ending.set(lease.ip, lease);
     }
+    await extend(attached);
     if (ending.size === 0 || bridge.links.bridge === undefined) return;
     for (const ip of ending.keys()) askedAt.set(ip, now);
     const inUse = new Set<GuestLease>();
@@ -50,9 +57,6 @@ export function createLeaseExtender(
     }
     const questions = [...ending.keys()].map((ip) => ({ wanted: ip, sender: gatewayOf(ip) }));
     await kernel.scan(bridge.links.bridge, questions, answered, signal);
-    if (inUse.size > 0)
-      await leasing.submit("SWEEP", (ledger, moment) =>
-        decideExtend(ledger, inUse, seconds(), moment),
-      );
+    await extend([...inUse]);
   };
 }

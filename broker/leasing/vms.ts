@@ -26,8 +26,9 @@ import {
 } from "#core/decide/vm.ts";
 import { type BrokerError, asError } from "#core/errors.ts";
 import type { BusinessEvent } from "#core/events.ts";
-import type { CocoonVm } from "#core/ledger/lease.ts";
+import type { CocoonVm, GuestLease } from "#core/ledger/lease.ts";
 import { isProbePort } from "#core/ledger/probe.ts";
+import { isServed } from "#core/ledger/static-hosts.ts";
 import type { VmInterface } from "#core/ledger/vm.ts";
 import type { Bridge, Identity } from "#broker/bridge/bridge.ts";
 import type { CocoonList } from "#broker/cocoon/list.ts";
@@ -78,6 +79,8 @@ export class Vms implements VmLeasing {
     if (gate.verdict().answer === "refuse") return { kind: "closed" };
     const sender = this.#admit(request, port);
     if (typeof sender === "string") return { kind: sender };
+    const attached = this.#attachedLease(mac, port);
+    if (attached !== undefined) return { kind: "offer", ip: attached.ip, shortened: false };
     const charge = (answer: OfferAnswer): OfferAnswer => {
       if (port !== undefined && answer.kind === "offer")
         bridge.charges.charge(port, answer.ip, mac);
@@ -103,6 +106,8 @@ export class Vms implements VmLeasing {
     if (verdict.answer === "refuse") return { kind: "silent", reason: verdict.why };
     const sender = this.#admit(request, port);
     if (typeof sender === "string") return { kind: "silent", reason: SILENCE[sender] };
+    const attached = this.#attachedLease(mac, port);
+    if (attached !== undefined) return this.#confirm(attached, request, port);
     bridge.charges.track(1, mac);
     if (port !== undefined) bridge.charges.charge(port, ip, mac);
     try {
@@ -179,6 +184,29 @@ export class Vms implements VmLeasing {
     const { ledger } = this.#options.leasing;
     const reuse = ip === undefined ? reuseInPool(ledger, pool) : reuseAddress(ledger, pool, ip);
     return reuse !== undefined && this.#reuse(reuse);
+  }
+
+  /** The lease that `attach` has made durable. It lasts as long as the port, so DHCP has nothing to write. */
+  #attachedLease(mac: Mac, port: Port): GuestLease | undefined {
+    const { leasing, pool, bridge } = this.#options;
+    if (port === undefined || bridge.table.tiedMac(port) !== mac) return undefined;
+    return leasing.ledger
+      .heldByGuest(mac)
+      .find(({ ip }) => bridge.leases.holds(mac, ip) && isServed(leasing.ledger, pool, ip));
+  }
+
+  #confirm({ ip, owner, pool }: GuestLease, request: BindRequest, port: Port): BindAnswer {
+    const { guards, emit } = this.#options;
+    const { mac, seconds } = request;
+    if (request.ip !== ip) {
+      const reason = `this interface is attached with ${ip}`;
+      emit({ event: "dhcp.refused", mac, reason, ...nameOfRequest(request) });
+      return { kind: "refused", reason };
+    }
+    if (port !== undefined) guards.problems.served(port, mac);
+    // The guest does not wait for the log.
+    setImmediate(emit, { event: "lease.bound", ip, owner, pool, renewed: true });
+    return { kind: "bound", ip, seconds };
   }
 
   /** Checks the request against its port, and puts an admitted MAC on that port. */
@@ -295,7 +323,7 @@ export class Vms implements VmLeasing {
     return leasing.submit("REUSE", (ledger, moment) => decideReuse(ledger, reuse, guards, moment));
   }
 
-  /** Reports a message that another port sent with this MAC. */
+  /** Whether the message may end a lease. Reports one that another port sent with this MAC. */
   #isFromHolder(mac: Mac, port: Port, message: "release" | "decline"): boolean {
     const { bridge, guards } = this.#options;
     const isOwn =
@@ -303,6 +331,7 @@ export class Vms implements VmLeasing {
         ? bridge.table.placement(mac) === undefined
         : guards.ports.claim(port, mac).kind !== "refused";
     if (!isOwn) guards.problems.spoofed(port, mac, message);
-    return isOwn;
+    // Only its manager ends an attached VM's lease.
+    return isOwn && this.#attachedLease(mac, port) === undefined;
   }
 }

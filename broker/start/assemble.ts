@@ -103,6 +103,7 @@ export function createServices(options: ServicesOptions): Services {
   const cocoon = new CocoonList(options.cocoonClient);
   const bridge = new Bridge({
     name: config.bridge,
+    boot: kernel.boot,
     pool,
     namespaces: options.namespaces,
     macFile: options.macFile,

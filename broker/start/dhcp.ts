@@ -12,7 +12,7 @@ import { blockedPaths } from "#broker/linux/packet-filters.ts";
 import { openDhcpSocket } from "#broker/linux/packets/dhcp-socket.ts";
 import { openReplyTap } from "#broker/linux/packets/reply-tap.ts";
 import { openPortMtus } from "#broker/linux/port-mtu.ts";
-import { followDhcpSettings } from "#broker/setup/dhcp-settings.ts";
+import { type FollowedDhcpSettings, followDhcpSettings } from "#broker/setup/dhcp-settings.ts";
 import { gatewayOf } from "#broker/setup/node-pool.ts";
 import { createDhcpKeeper } from "#broker/setup/socket-keeper.ts";
 import type { Task } from "#broker/task.ts";
@@ -22,6 +22,7 @@ import type { Host } from "./open.ts";
 
 export interface Dhcp {
   readonly server: DhcpServer;
+  readonly settings: FollowedDhcpSettings;
   /** Opens the socket again on a new bridge. */
   readonly keeper: Keeper;
   readonly rogues: RogueWatch;
@@ -90,5 +91,5 @@ export async function openDhcp(host: Host, network: Network, leasing: VmLeasing)
     trouble,
   });
   const ipv6 = wireIpv6(host, network, { leasing, tally: server.counters, settings, portMtu });
-  return { server, keeper, rogues, ipv6, tasks: [rogues, keeper, lost, ipv6] };
+  return { server, settings, keeper, rogues, ipv6, tasks: [rogues, keeper, lost, ipv6] };
 }

@@ -3,7 +3,6 @@
 import { type Ip, type Mac, ipFamily, parseIp } from "#core/address/address.ts";
 import { LINK_LOCAL_ROUTER } from "#core/address/twin.ts";
 import { addressOfGuest } from "#core/decide/vm.ts";
-import { HOST_RESOLVERS } from "#core/dhcp-values.ts";
 import { isServed } from "#core/ledger/static-hosts.ts";
 import { problemOf } from "#core/problems/table.ts";
 import { SECOND } from "#core/time.ts";
@@ -20,7 +19,7 @@ import { createKeeper } from "#broker/keeper.ts";
 import type { PortMtus } from "#broker/linux/port-mtu.ts";
 import { hasIpv6DefaultRoute } from "#broker/linux/routing.ts";
 import type { FollowedDhcpSettings } from "#broker/setup/dhcp-settings.ts";
-import { readHostResolvers } from "#broker/setup/host-resolvers.ts";
+import { ipv6Resolvers } from "#broker/setup/ipv6-resolvers.ts";
 import type { Host } from "./open.ts";
 
 /** VMs learn within this time that the node has gained or lost its default route. */
@@ -135,15 +134,12 @@ function settingsOf({ served }: Host, ipv4: DhcpSettings): Dhcp6ServerSettings |
   const prefix = ipv6PrefixOf(served.recorded);
   const ofIpv6 = (text: string): Ip[] =>
     [parseIp(text) ?? []].flat().filter((ip) => ipFamily(ip) === 6);
-  const dns = served.recorded.dnsServers.flatMap((text) =>
-    text === HOST_RESOLVERS ? readHostResolvers("", 6) : ofIpv6(text),
-  );
   return (
     prefix && {
       prefix,
       subnets: [ipv4, ...ipv4.others].map(({ subnet }) => subnet),
       leaseSeconds: ipv4.leaseSeconds,
-      dns: [...new Set(dns)],
+      dns: ipv6Resolvers(served),
       ntp: served.config.dhcpNtp.flatMap(ofIpv6),
       search: ipv4.search.length > 0 ? ipv4.search : [ipv4.domain ?? []].flat(),
     }

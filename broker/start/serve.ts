@@ -78,6 +78,7 @@ function handlersOf(host: Host, node: ReadyNode): Parameters<typeof startApiServ
   const moment = () => leasing.moment();
   const hasVmNames = () => cocoon.isAvailable;
   return {
+    vmPorts: node.attached.handlers,
     addBlock: blockChanges.add,
     removeBlock: blockChanges.remove,
     settings: () => [...served.settings()],

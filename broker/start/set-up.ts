@@ -23,6 +23,7 @@ import { type Network, setUpNetwork } from "./network.ts";
 import type { Host } from "./open.ts";
 import { type Repair, wireRepair } from "./repair.ts";
 import { problemsOf } from "./reports.ts";
+import { type AttachedVms, wireVmPorts } from "./vm-ports.ts";
 import { followVmRecords, leaseStatics, siteOf } from "./vm-records.ts";
 import { problemOf } from "#core/problems/table.ts";
 import type { Problem } from "#api/problems.ts";
@@ -39,6 +40,7 @@ export interface ReadyNode {
   readonly blockChanges: Blocks;
   readonly problems: () => Promise<Problem[]>;
   readonly dhcp: Dhcp;
+  readonly attached: AttachedVms;
   readonly conflists: Keeper;
   readonly whoHas: ReturnType<typeof bridgeQuestion>;
   readonly site: ReturnType<typeof siteOf>;
@@ -64,6 +66,11 @@ export async function setUp(host: Host): Promise<ReadyNode> {
   const gate = { verdict: host.admission.onNode, elsewhere: membership?.moving };
   const allocators = createAllocators(host, services, gate, network.holders);
   const dhcp = await openDhcp(host, network, allocators.vms);
+  const attached = wireVmPorts(host, network, {
+    gate,
+    vms: allocators.vms,
+    settings: dhcp.settings,
+  });
   const conflists = keepConflists(host, network);
   services.onDisagreement(() => {
     repair.routeKeeper.touch();
@@ -86,6 +93,7 @@ export async function setUp(host: Host): Promise<ReadyNode> {
     ...repair.tasks,
     followCocoon(host),
     statics,
+    attached.task,
     ...followVmRecords(host, membership),
     processMemoryKeeper(trimHeap, firstPod(host)),
     ...(network.uplinks === undefined ? [] : [network.uplinks]),
@@ -103,6 +111,7 @@ export async function setUp(host: Host): Promise<ReadyNode> {
     blockChanges,
     problems,
     dhcp,
+    attached,
     conflists,
     whoHas,
     site,

@@ -3,7 +3,8 @@
 import { formatPrefix, parsePrefix } from "#core/address/prefix.ts";
 import { type LedgerRecord, reservationName, vmRecordName } from "#core/ledger/record.ts";
 import { FLOATING_NAME, type Reservation } from "#core/ledger/reservations.ts";
-import { ip, mac, oneOf, refuse, text } from "./record-part.ts";
+import type { VmPort, VmRecord } from "#core/ledger/vm-records.ts";
+import { ip, mac, number, oneOf, refuse, text } from "./record-part.ts";
 
 /** Fills the place of a cursor's address. */
 const NO_ADDRESS = "0.0.0.0";
@@ -12,8 +13,7 @@ export function cursorRow(
   record: Extract<LedgerRecord, { readonly kind: "cursor" | "reservation" | "vm" }>,
 ): readonly unknown[] {
   if (record.kind === "cursor") return [record.cursor.name, record.cursor.ip];
-  if (record.kind === "vm")
-    return [vmRecordName(record.vm.name), NO_ADDRESS, record.vm.macs, record.vm.sources];
+  if (record.kind === "vm") return vmRow(record.vm);
   const { holder, ip: address, lastUser, members, cluster, outsidePool } = record.reservation;
   const row = [reservationName(holder), address, lastUser];
   if (outsidePool) return [...row, members, cluster, outsidePool];
@@ -25,8 +25,7 @@ export function readCursor([, first, second, ...parts]: readonly unknown[]): Led
   const [key, address] = [text(first), ip(second)];
   const [, kind, name] = /^reserved:(mac|vm|record) (.+)$/s.exec(key) ?? [];
   if (name === undefined) return { kind: "cursor", cursor: { name: key, ip: address } };
-  if (kind === "record")
-    return { kind: "vm", vm: { name, macs: list(parts[0], mac), sources: list(parts[1], cidr) } };
+  if (kind === "record") return { kind: "vm", vm: readVm(name, parts) };
   const [lastUser = null, members, cluster = null, outsidePool = null] = parts;
   const common = {
     ip: address,
@@ -41,6 +40,37 @@ export function readCursor([, first, second, ...parts]: readonly unknown[]): Led
         ? { ...common, holder: { kind: "floating", name: address }, members: list(members, text) }
         : { ...common, holder: { kind: "vm", name } };
   return { kind: "reservation", reservation };
+}
+
+function vmRow({ name, macs, sources, ports, transient }: VmRecord): readonly unknown[] {
+  const row = [vmRecordName(name), NO_ADDRESS, macs, sources];
+  if ((ports ?? transient) === undefined) return row;
+  const rows = ports?.map((port) => [port.mac, port.name, port.index, port.boot, port.broughtMac]);
+  return [...row, rows, transient];
+}
+
+function readVm(
+  name: string,
+  [macs, sources, ports = null, transient = null]: readonly unknown[],
+): VmRecord {
+  return {
+    name,
+    macs: list(macs, mac),
+    sources: list(sources, cidr),
+    ...(ports === null ? {} : { ports: list(ports, readPort) }),
+    ...(transient === null ? {} : { transient: oneOf(transient, [true] as const) }),
+  };
+}
+
+function readPort(row: unknown): VmPort {
+  const [address, name, index, boot, broughtMac] = list(row, (part) => part);
+  return {
+    mac: mac(address),
+    name: text(name),
+    index: number(index),
+    boot: number(boot),
+    broughtMac: oneOf(broughtMac, [true, false]),
+  };
 }
 
 const cidr = (value: unknown): string => formatPrefix(parsePrefix(text(value)) ?? refuse());

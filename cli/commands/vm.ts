@@ -9,6 +9,7 @@ import { outputOption, showAnswer } from "#cli/output.ts";
 import { addSettings } from "#cli/setting-options.ts";
 import { formatTable } from "#cli/text-table.ts";
 import { BrokerError } from "#core/errors.ts";
+import { attachCommand, detachCommand } from "./vm-ports.ts";
 
 const SET_NOTES = `
 Examples:
@@ -25,7 +26,7 @@ const collect = (text: string, before: readonly string[] = []): string[] => [
 ];
 
 export function vmCommand(context: Context): Command {
-  const group = new Command("vm").description("name VMs, and say what each may use");
+  const group = new Command("vm").description("attach and name VMs, and say what each may use");
   function add<Answer>(
     command: Command,
     call: (client: ApiClient, name: string) => Promise<Answer>,
@@ -94,7 +95,10 @@ export function vmCommand(context: Context): Command {
     ({ name, addresses }) =>
       `removed the record of ${name}${addresses.map((ip) => `\n${ip} is no longer reserved`).join("")}\n`,
   );
-  return group.addCommand(importCommand(context));
+  return group
+    .addCommand(attachCommand(context))
+    .addCommand(detachCommand(context))
+    .addCommand(importCommand(context));
 }
 
 const vmTable = (vms: readonly VmAnswer[]): string =>

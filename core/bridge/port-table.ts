@@ -42,7 +42,10 @@ export interface MacEvidence {
 
 export type PortVerdict =
   | { readonly kind: "first" | "additional" }
-  | { readonly kind: "refused"; readonly reason: "no-port" | "mac-in-use" | "mac-known" };
+  | {
+      readonly kind: "refused";
+      readonly reason: "no-port" | "mac-in-use" | "mac-known" | "mac-foreign";
+    };
 
 export class PortTable {
   /** MACs and ports whose state may have changed. The caller empties both sets. */
@@ -55,25 +58,64 @@ export class PortTable {
   /** Ports with carrier, by the MAC of their peer, oldest first. */
   readonly #peers = new Map<Mac, Set<number>>();
   readonly #departed = new Set<Mac>();
+  /** The only MAC of each attached port. */
+  readonly #tied = new Map<number, Mac>();
 
   /** Records a new port, or new facts about a port. */
   observe(facts: PortFacts): void {
     const { index, peer, carrier, epoch } = facts;
     this.#setFacts(index, facts);
     const first = this.#occupants.get(index)?.first;
-    if (carrier && first !== undefined && peer !== undefined && this.macsOn(index).has(peer))
-      this.#occupants.set(index, { first, epoch });
+    const isSameVm = this.#tied.has(index) || (peer !== undefined && this.macsOn(index).has(peer));
+    if (carrier && first !== undefined && isSameVm) this.#occupants.set(index, { first, epoch });
+  }
+
+  /** The VM's manager says that the port has this MAC and no other. That holds with and without carrier. */
+  tie(index: number, mac: Mac, now: Millis): void {
+    const facts = this.#facts.get(index);
+    if (facts === undefined || this.#tied.get(index) === mac) return;
+    const earlier = this.tiedPort(mac);
+    if (earlier !== undefined) this.untie(earlier, mac);
+    this.#vacate(index, now);
+    this.#tied.set(index, mac);
+    this.#occupants.set(index, { first: mac, epoch: facts.epoch });
+    this.#put(mac, { port: index, first: mac });
+    this.#touch(index);
+    if (facts.peer !== undefined) this.changed.macs.add(facts.peer);
+  }
+
+  /** The port becomes an ordinary one. Its VM stays on it. */
+  untie(index: number, mac: Mac): void {
+    if (this.#tied.get(index) !== mac) return;
+    this.#tied.delete(index);
+    this.#touch(index);
+  }
+
+  tiedMac(index: number): Mac | undefined {
+    return this.#tied.get(index);
+  }
+
+  tiedPort(mac: Mac): number | undefined {
+    const port = this.#placements.get(mac)?.port;
+    return port !== undefined && this.#tied.get(port) === mac ? port : undefined;
+  }
+
+  /** The port that passes the MAC's addresses. An attached port does so before its VM starts. */
+  servedOn(mac: Mac): number | undefined {
+    return this.tiedPort(mac) ?? this.presentOn(mac);
   }
 
   /** The port's interface was deleted. */
   remove(index: number, now: Millis): void {
     this.#setFacts(index, undefined);
+    this.#tied.delete(index);
     this.#vacate(index, now);
   }
 
   /** Decides whether the MAC may use the port. The first accepted MAC since the carrier rose identifies the port's VM. */
   claim(index: number, mac: Mac, { known, vouched }: MacEvidence, now: Millis): PortVerdict {
     const facts = this.#facts.get(index);
+    if ((this.#tied.get(index) ?? mac) !== mac) return { kind: "refused", reason: "mac-foreign" };
     if (facts === undefined || !facts.onBridge || !facts.carrier)
       return { kind: "refused", reason: "no-port" };
     if ((this.holder(mac) ?? index) !== index) return { kind: "refused", reason: "mac-in-use" };
@@ -96,11 +138,16 @@ export class PortTable {
   /** Puts the MAC on the port after an accepted claim. */
   place(index: number, mac: Mac): void {
     const first = this.#occupants.get(index)?.first;
+    if (this.#tied.has(index) || this.tiedPort(mac) !== undefined) return;
     if (first !== undefined && !this.macsOn(index).has(mac)) this.#put(mac, { port: index, first });
   }
 
-  /** The MAC holds no address any more. */
+  /** The MAC holds no address any more. It stays on an attached port. */
   forget(mac: Mac): void {
+    if (this.tiedPort(mac) === undefined) this.#unplace(mac);
+  }
+
+  #unplace(mac: Mac): void {
     const placement = this.#placements.get(mac);
     if (placement === undefined) return;
     this.#placements.delete(mac);
@@ -125,10 +172,10 @@ export class PortTable {
     }
   }
 
-  /** The only port that may send with the MAC now: where the MAC is present, or else the veth whose peer has it. */
+  /** The only port that may send with the MAC now: where the MAC is attached or present, or else the veth whose peer has it. */
   holder(mac: Mac): number | undefined {
     return this.#placements.has(mac)
-      ? this.presentOn(mac)
+      ? this.servedOn(mac)
       : this.#peers.get(mac)?.values().next().value;
   }
 
@@ -191,7 +238,7 @@ export class PortTable {
   }
 
   #put(mac: Mac, placement: Placement): void {
-    this.forget(mac);
+    this.#unplace(mac);
     this.#placements.set(mac, placement);
     if (placement.departedAt === undefined) addTo(this.#macs, placement.port, mac);
     else this.#departed.add(mac);

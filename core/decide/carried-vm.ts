@@ -34,7 +34,16 @@ export function carriedWith(ledger: Ledger, ip: Ip, mac: Mac | undefined): Carri
     holder?.kind === "vm" ? ledger.vms.get(holder.name) : user && ledger.vms.ofMac(user);
   if (record === undefined && holder === undefined) return undefined;
   const lease = ledger.lease(ip);
-  return { record, reservation: cluster ? undefined : holder, isStatic: lease && isStatic(lease) };
+  return {
+    record: record && withoutPorts(record),
+    reservation: cluster ? undefined : holder,
+    isStatic: lease && isStatic(lease),
+  };
+}
+
+/** A port is a link of this node. */
+function withoutPorts({ ports: _ports, transient: _transient, ...record }: VmRecord): VmRecord {
+  return record;
 }
 
 /** For the old node, once the store has the VM. The record stays while another of the VM's interfaces needs it. */
@@ -80,6 +89,7 @@ export function decideTakeRecord(
     name,
     macs: isNamed ? own.macs : [...macs, ...own.macs],
     sources: [...sources, ...own.sources],
+    isCarried: sources.length === 0,
   });
   return { ...unchanged(outcome instanceof BrokerError ? outcome.message : undefined), changes };
 }

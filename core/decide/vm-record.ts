@@ -57,6 +57,8 @@ export interface VmChange {
   readonly name: string;
   readonly macs?: readonly Mac[] | undefined;
   readonly sources?: readonly string[] | undefined;
+  /** A move brings the record. Unlike the operator, it does not make the record or its MACs last. */
+  readonly isCarried?: boolean;
 }
 
 /** Writes the record, and labels the leases of its MACs with its name. */
@@ -64,7 +66,8 @@ export function decideSetVm(ledger: Ledger, change: VmChange): Decision<VmRecord
   const { name } = change;
   const before = ledger.vms.get(name);
   const macs = [...new Set(change.macs ?? before?.macs)];
-  const vm = { name, macs, sources: [...new Set(change.sources ?? before?.sources)] };
+  const sources = [...new Set(change.sources ?? before?.sources)];
+  const vm = { ...keptOf(before, macs, change), name, macs, sources };
   // Release 0.2.0 let a record grow beyond the limit. Such a record may stay as it is.
   if (macs.length > Math.max(MAX_LIST, before?.macs.length ?? 0))
     return unchanged(tooManyMacs(name));
@@ -84,6 +87,20 @@ export function decideSetVm(ledger: Ledger, change: VmChange): Decision<VmRecord
   }
   if (JSON.stringify(vm) !== JSON.stringify(before)) draft.changes.push(putVm(vm));
   return draft.decision(vm);
+}
+
+/** A port goes with its MAC. */
+function keptOf(
+  before: VmRecord | undefined,
+  macs: readonly Mac[],
+  { isCarried = false, macs: given }: VmChange,
+): Partial<VmRecord> {
+  if (before?.ports === undefined) return { ...before };
+  const { transient, ...kept } = before;
+  const ports = before.ports
+    .filter(({ mac }) => macs.includes(mac))
+    .map((port) => (given === undefined || isCarried ? port : { ...port, broughtMac: false }));
+  return { ...kept, ports, ...(isCarried && transient && { transient }) };
 }
 
 /** Adds the MAC to the VM's record and reserves an address for it, both or neither. */

@@ -37,6 +37,11 @@ export const PORT_PROBLEMS = {
     advice: "restart the VM with that MAC, or release the address; to see the address",
     run: "cocoon-net why {mac}",
   },
+  "dropped frames/mac-foreign": {
+    what: DROPPED,
+    why: "the guest sends with the MAC {mac}, and the port is attached with {own}",
+    advice: "give the guest that MAC, or detach the port and attach it with --mac {mac}",
+  },
   "dropped frames/pool-reserve": {
     what: DROPPED,
     why: "{mac} is an additional MAC of the port, and the rest of the pool is kept for new VMs",

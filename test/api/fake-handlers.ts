@@ -107,6 +107,11 @@ export function fakeHandlers(leases: Iterable<LeaseAnswer> = [lease, guest]) {
       steps: [],
       size: status.pool.size,
     }),
+    vmPorts: {
+      attach: (name, port, _body, send) =>
+        send({ name, port, mac: "06:00:00:00:00:01", mtu: 1500 }),
+      detach: (name, _port, send) => send({ name, released: [] }),
+    },
     settings: () => [{ key: "log-level", value: "debug", source: "file" }],
     removeBlock: async ({ subnet }) => ({
       subnet,

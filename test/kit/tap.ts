@@ -49,11 +49,22 @@ export interface Tap extends Disposable {
 
 /** Opens or creates the tap and attaches it to the bridge. The kernel replaces `%d` in the name by a free number. */
 export function openTap(where: BridgeLocation, wanted = "tap%d"): Tap {
+  const tap = openLooseTap(where, wanted);
+  try {
+    tap.attach();
+    return tap;
+  } catch (thrown) {
+    tap[Symbol.dispose]();
+    throw thrown;
+  }
+}
+
+/** Opens or creates the tap, and leaves the rest to `vm attach`. */
+export function openLooseTap(where: BridgeLocation, wanted = "tap%d"): Tap {
   using _inside = enterNamespace(where.namespace.path);
   const fd = openSync("/dev/net/tun", constants.O_RDWR | constants.O_NONBLOCK);
   try {
     const { name } = configure(fd, TUNSETIFF, wanted, PLAIN_FRAMES);
-    attach(where, name);
     return {
       name,
       fd,
