@@ -20,7 +20,7 @@ import type { VmPort, VmRecord } from "#core/ledger/vm-records.ts";
 import { shellWord } from "#core/shell-word.ts";
 import type { Bridge } from "#broker/bridge/bridge.ts";
 import type { Guards } from "#broker/guards/guards.ts";
-import type { PluggableLink, PortPlugs } from "#broker/node/port-plugs.ts";
+import type { PluggableLink, PortPlugs } from "#broker/node/port-kernel.ts";
 import type { Gate } from "./gate.ts";
 import { type HolderSearch, submitChecked } from "./holder-check.ts";
 import type { Vms } from "./vms.ts";

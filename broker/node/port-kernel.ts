@@ -130,3 +130,22 @@ export interface PortKernel {
     signal: AbortSignal,
   ): Promise<void>;
 }
+
+export interface PluggableLink extends PortLink {
+  readonly up: boolean;
+  readonly mtu: number;
+  /** Index of the bridge, bond or other device that has this link as a port. */
+  readonly master?: number | undefined;
+}
+
+type Named = Pick<PortLink, "name" | "index">;
+
+/** What `vm attach` needs. Each call throws if the kernel refuses. */
+export interface PortPlugs {
+  find(name: string): PluggableLink | undefined;
+  /** Whether the host has an IPv4 address on the link. */
+  hasAddress(index: number): boolean;
+  /** Without `master`, the link leaves its bridge, if it still exists. */
+  setMaster(link: Named, master: number | undefined): void;
+  setUp(link: Named): void;
+}

@@ -1,6 +1,6 @@
 // Finds a link by its name, and puts it on a bridge or takes it off, over rtnetlink.
 
-import type { PortPlugs } from "#broker/node/port-plugs.ts";
+import type { PortPlugs } from "#broker/node/port-kernel.ts";
 import { AF_INET } from "#broker/linux/libc.ts";
 import {
   everyAddress,
