@@ -1,6 +1,6 @@
 // Which rule of the host's firewall keeps a packet from passing: chains are walked as the kernel walks them.
 
-import { type Condition, type Packet, holds } from "./packet.ts";
+import { type Condition, type Field, type Packet, holds } from "./packet.ts";
 
 export type Verdict =
   | { readonly kind: "accept" | "drop" | "return" | "notrack" }
@@ -42,6 +42,12 @@ export interface Drop {
   readonly place?: number;
 }
 
+export interface Traffic {
+  readonly packet: Packet;
+  /** Fields that may have any value. A condition on one of them may hold or not. */
+  readonly open?: readonly Field[];
+}
+
 /** How a walk through a chain may end. What a rule does whose conditions we do not know counts as possible. */
 interface Walk {
   readonly accepted: boolean;
@@ -56,10 +62,12 @@ interface Walk {
  */
 export function findDrop(
   tables: readonly FilterTable[],
-  { hooks, packet }: { readonly hooks: readonly string[]; readonly packet: Packet },
+  { hooks, ...traffic }: Traffic & { readonly hooks: readonly string[] },
   lost = false,
 ): Drop | undefined {
   const begins = tables
+    // The tables of a running `doctor --traffic` drop only its own probes.
+    .filter(({ name }) => !name.includes(" cocoon-probe-"))
     .flatMap((table) =>
       [...table.chains].flatMap(([name, { base }]) =>
         base === undefined || !hooks.includes(base.hook) ? [] : [{ table, name, ...base }],
@@ -71,7 +79,7 @@ export function findDrop(
     );
   let possible: Drop | undefined;
   for (const { table, name, hook, policy } of begins) {
-    const { accepted, passed, drop } = walk(table, name, packet, lost);
+    const { accepted, passed, drop } = walk(table, name, traffic, lost);
     const found = passed && policy === "drop" ? { chain: name, rule: "policy drop" } : drop;
     if (found === undefined) continue;
     const told = { table, hook, base: name, ...found };
@@ -97,12 +105,13 @@ export function withNotrackAsDrop(tables: readonly FilterTable[]): readonly Filt
   }));
 }
 
-function walk(table: FilterTable, name: string, packet: Packet, lost: boolean): Walk {
+function walk(table: FilterTable, name: string, traffic: Traffic, lost: boolean): Walk {
   let [accepted, passed] = [false, false];
   let drop: Walk["drop"];
   const end = (): Walk => ({ accepted, passed, ...(drop === undefined ? {} : { drop }) });
   for (const { conditions, verdict, text, place } of table.chains.get(name)?.rules ?? []) {
-    const certain = holds(conditions, packet);
+    const known = conditions.map((one) => (one && traffic.open?.includes(one.field) ? undefined : one));
+    const certain = holds(known, traffic.packet);
     if (certain === false) continue;
     switch (verdict.kind) {
       case "accept":
@@ -118,7 +127,7 @@ function walk(table: FilterTable, name: string, packet: Packet, lost: boolean): 
         break;
       case "jump":
       case "goto": {
-        const inner = walk(table, verdict.chain, packet, lost);
+        const inner = walk(table, verdict.chain, traffic, lost);
         accepted ||= inner.accepted;
         drop = inner.drop ?? drop;
         if (verdict.kind === "goto") passed ||= inner.passed;

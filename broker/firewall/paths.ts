@@ -3,16 +3,14 @@
 import { type Ip, ip } from "#core/address/address.ts";
 import type { Remedy } from "#core/problems/row.ts";
 import { remedyOf } from "#core/problems/table.ts";
-import type { Drop } from "./find-drop.ts";
-import type { Packet } from "./packet.ts";
+import type { Drop, Traffic } from "./find-drop.ts";
 
-export interface Path {
-  readonly kind: "dhcp" | "outbound" | "inbound" | "relayed";
+export interface Path extends Traffic {
+  readonly kind: "dhcp" | "outbound" | "reply" | "inbound" | "relayed";
   /** What is dropped, in words. */
   readonly what: string;
   readonly bridge: string;
   readonly hooks: readonly string[];
-  readonly packet: Packet;
   /** Of a relayed packet: the block of the moved address. */
   readonly subnet?: string;
 }
@@ -107,6 +105,25 @@ export function forwardedPaths(
   ];
 }
 
+/** Every packet that a guest sends on this outbound path, and every reply. A rule that drops one of them cuts the guest off. */
+export function wholeTraffic(outbound: Path): readonly Path[] {
+  const { bridge, packet } = outbound;
+  const open = ["protocol", "sourcePort", "destinationPort", "mark"] as const;
+  const back = { in: packet.out, out: bridge, destination: packet.source };
+  return [
+    { ...outbound, open: [...open, "destination"] },
+    {
+      kind: "reply",
+      what: `replies from ${packet.out} to ${bridge}`,
+      bridge,
+      // Before NAT, a reply has the node's address.
+      hooks: ["forward"],
+      packet: { ...packet, ...back, state: "established" },
+      open: [...open, "source", "status"],
+    },
+  ];
+}
+
 /**
  * An outside host's packets to an address that has moved from `subnet` to another node. They enter and leave by `nic`. The replies
  * bypass this node, so conntrack takes every TCP segment after the SYN for invalid.
@@ -134,10 +151,11 @@ export function remedyFor({ path, drop }: Blocked): Remedy {
   const { table, base, chain, place } = drop;
   if (kind === "relayed" && table.name === "inet firewalld")
     return remedyOf("other firewalls/relayed");
-  const accept = () => remedyOf("other firewalls/accept", { command: acceptCommand(path, drop) });
+  const key = kind === "inbound" ? "other firewalls/accept-inbound" : "other firewalls/accept";
+  const accept = () => remedyOf(key, { command: acceptCommand(path, drop) });
   // The rules after it still judge the first packet of each connection.
   if (kind === "relayed" && path.packet.state === "invalid") return accept();
-  if (table.name === "inet firewalld") {
+  if (kind !== "reply" && table.name === "inet firewalld") {
     if (kind === "inbound") return remedyOf("other firewalls/firewalld-inbound", { bridge });
     const hasZone = table.chains.has("filter_IN_cocoon-net");
     return remedyOf(hasZone ? "other firewalls/firewalld-zone" : "other firewalls/firewalld", {
@@ -147,6 +165,7 @@ export function remedyFor({ path, drop }: Blocked): Remedy {
   // ufw appends these to the operator's rules.
   if (
     kind !== "relayed" &&
+    kind !== "reply" &&
     table.chains.has("ufw-before-input") &&
     (place === undefined || /^ufw-(?!user)/.test(chain))
   ) {
@@ -155,7 +174,7 @@ export function remedyFor({ path, drop }: Blocked): Remedy {
       outbound: ["route", "allow", "in", "on", bridge],
       inbound: ["route", "allow", "out", "on", bridge],
     }[kind];
-    return remedyOf("other firewalls/ufw", { words });
+    return remedyOf(kind === "inbound" ? "other firewalls/ufw-inbound" : "other firewalls/ufw", { words });
   }
   const isLast =
     place === undefined ||
@@ -185,6 +204,10 @@ function matchOf({ kind, bridge, subnet = "", packet: { in: nic, state } }: Path
       iptables: ["-i", bridge, "-p", "udp", "--dport", "67"],
     },
     outbound: { nft: `iifname "${bridge}"`, iptables: ["-i", bridge] },
+    reply: {
+      nft: `oifname "${bridge}" ct state established,related`,
+      iptables: ["-o", bridge, "-m", "conntrack", "--ctstate", "ESTABLISHED,RELATED"],
+    },
     inbound: { nft: `oifname "${bridge}"`, iptables: ["-o", bridge] },
     // Before the routing decision, a rule cannot match the interface by which a packet leaves.
     relayed: {

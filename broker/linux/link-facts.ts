@@ -20,7 +20,9 @@ export interface LinkFacts {
   readonly master?: string;
   readonly xdp?: object;
   readonly stats64?: { readonly rx: Counters; readonly tx: Counters };
+  readonly link_type?: string;
   readonly linkinfo?: {
+    readonly info_kind?: string;
     readonly info_data?: { readonly stp_state?: number; readonly vlan_filtering?: number };
     readonly info_slave_data?: { readonly state?: string; readonly locked?: boolean };
   };

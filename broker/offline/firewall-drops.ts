@@ -2,6 +2,7 @@
 
 import { toBrokerError } from "#core/errors.ts";
 import {
+  type Blocked,
   type ForwardingNode,
   type Path,
   describeDrop,
@@ -9,6 +10,7 @@ import {
   forwardedPaths,
   relayedPaths,
   remedyFor,
+  wholeTraffic,
 } from "#broker/firewall/paths.ts";
 import { OWN_CHAINS } from "#broker/linux/firewall.ts";
 import { openLinks } from "#broker/linux/links.ts";
@@ -20,7 +22,7 @@ import { blocksOf } from "#broker/setup/node-pool.ts";
 import { type Ip, ipFromNumber } from "#core/address/address.ts";
 import { containsIp, formatPrefix, prefixLast } from "#core/address/prefix.ts";
 import { isCloud } from "#core/platforms.ts";
-import type { Remedy } from "#core/problems/row.ts";
+import { type Remedy, joinRemedies } from "#core/problems/row.ts";
 import { remedyOf } from "#core/problems/table.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 
@@ -30,6 +32,8 @@ export interface FirewallDrop {
   /** Hook, table, chain and rule. */
   readonly where: string;
   readonly remedy: Remedy;
+  /** It drops all that guests send to other hosts, or every reply. */
+  readonly isTotal?: boolean;
 }
 
 /** The first, a middle and the last address of the pool. A rule that drops all three is taken for a rule on every guest. */
@@ -69,20 +73,46 @@ export async function firewallDrops(
     const blocked = await blockedForAll(
       forwarded.map((paths) => [dhcpRequest(bridge), ...paths, ...further]),
     );
-    const offered = new Set<string>();
-    return blocked
-      .filter(({ drop }) => !drop.chain.startsWith(OWN_CHAINS))
-      .map((one) => {
-        const { kind, what } = one.path;
-        const own = remedyFor(one);
-        // firewalld's commands fail when they are run twice.
-        const remedy = offered.has(own.next) ? remedyOf("other firewalls/same") : own;
-        offered.add(own.next);
-        return { kind, what, where: describeDrop(one.drop), remedy };
-      });
+    const outbound = forwarded.map((paths) => paths.filter(({ kind }) => kind === "outbound"));
+    const whole = await blockedForAll(outbound.map((paths) => paths.flatMap(wholeTraffic)));
+    return dropsOf(blocked.filter(isForeign), whole.filter(isForeign));
   } catch (thrown) {
     return toBrokerError(thrown).message;
   }
+}
+
+const isForeign = ({ drop }: Blocked): boolean => !drop.chain.startsWith(OWN_CHAINS);
+
+/** A rule that drops all traffic is one finding, whichever other paths it drops too. */
+function dropsOf(blocked: readonly Blocked[], whole: readonly Blocked[]): readonly FirewallDrop[] {
+  const total = Map.groupBy(whole, ({ drop }) => describeDrop(drop));
+  const others = blocked.filter(({ path, drop }) => path.kind === "dhcp" || !total.has(describeDrop(drop)));
+  const groups = [
+    ...others.filter(({ path }) => path.kind === "dhcp").map((one) => [one]),
+    ...total.values(),
+    ...others.filter(({ path }) => path.kind !== "dhcp").map((one) => [one]),
+  ];
+  const offered = new Set<string>();
+  return groups.flatMap(([first, ...more]) => {
+    if (first === undefined) return [];
+    const own = remedyFor(first);
+    const further = new Map(more.map(remedyFor).map((remedy) => [remedy.next, remedy]));
+    further.delete(own.next);
+    // firewalld's commands fail when they are run twice.
+    const remedy = offered.has(own.next)
+      ? remedyOf("other firewalls/same")
+      : own.commands.length === 0
+        ? own
+        : joinRemedies([own, ...further.values()]);
+    offered.add(own.next);
+    return {
+      kind: first.path.kind,
+      what: [first, ...more].map(({ path }) => path.what).join(" and "),
+      where: describeDrop(first.drop),
+      remedy,
+      isTotal: whole.includes(first),
+    };
+  });
 }
 
 export async function withExits(bridge: string, node: ForwardingNode): Promise<ForwardingNode> {

@@ -1,4 +1,4 @@
-// For doctor: the host settings that cut off every guest, and the DNS servers that guests cannot use.
+// For doctor: the host settings that cut off every guest, the way out, and the DNS servers that guests cannot use.
 
 import type { ApiClient } from "#api/client.ts";
 import { OUTSIDE, forwardedPaths } from "#broker/firewall/paths.ts";
@@ -8,27 +8,29 @@ import {
   conntrackFull,
   forwardingOff,
   lookUpRoute,
-  routeFault,
   spanningTree,
   untracked,
 } from "#broker/linux/host-settings.ts";
 import { readLinks } from "#broker/linux/link-facts.ts";
+import { dnsServersOf } from "#broker/setup/host-resolvers.ts";
 import { ipFamily } from "#core/address/address.ts";
-import { type Finding, asFinding, ok, skipped } from "#core/problems/finding.ts";
-import type { Report } from "#core/problems/row.ts";
+import { type Finding, asFinding, findingOf, ok, skipped } from "#core/problems/finding.ts";
 import type { PoolFile } from "#state/pool-file.ts";
-import { sampleGuests, withExits } from "./firewall-drops.ts";
-import { unusableDns } from "./guest-dns.ts";
+import { type FirewallDrop, sampleGuests, withExits } from "./firewall-drops.ts";
+import { type DnsResult, testDnsServer } from "./guest-dns.ts";
 import { hasSourceNat } from "./source-nat.ts";
+import { checkWayOut } from "./way-out.ts";
 
 /** Call it while the broker runs: before that, the host is not set up. */
 export async function checkHostSettings(
   pool: PoolFile,
   client: ApiClient,
+  drops: readonly FirewallDrop[],
 ): Promise<readonly Finding[]> {
   if (ipFamily(pool.gateway) !== 4) return [];
   const { bridge } = await client.status();
-  const [link] = await readLinks(bridge).catch(() => []);
+  const links = await readLinks().catch(() => []);
+  const link = links.find(({ ifname }) => ifname === bridge);
   if (link === undefined) return [skipped("host settings", `ip cannot read ${bridge}`)];
   const guests = sampleGuests(pool);
   const node = await withExits(bridge, {
@@ -44,7 +46,8 @@ export async function checkHostSettings(
   const routes = await Promise.all(
     guests.map((from) => lookUpRoute({ from, to: OUTSIDE, entry: bridge })),
   );
-  const [unrouted] = routes.every(({ exit }) => exit === undefined) ? routes : [];
+  // A routing rule may confine one of the guests.
+  const route = routes.reduce((found, next) => (found.exit === undefined && next.exit !== undefined ? next : found));
   const ways = guests.map((guest) =>
     forwardedPaths(bridge, { ...node, guest }).filter(({ kind }) => kind === "outbound"),
   );
@@ -57,29 +60,37 @@ export async function checkHostSettings(
     spanningTree(link),
     conntrackFull(),
     ...(await Promise.all([bridge, ...uplinks].map(closedQueue))),
-    // A node without a way out may be meant so.
-    unrouted && { ...(await routeFault(unrouted)), severity: "warning" as const },
     usesNat ? await untracked(...ways) : undefined,
-  ];
+  ].filter((fault) => fault !== undefined);
   const nodePorts =
     settings.get("drop-node-access") === "true" ? listed("allow-node-port") : undefined;
-  const dns = await unusableDns(listed("dns"), {
-    bridge,
-    gateway: pool.gateway,
-    guests,
-    nodePorts,
-  });
+  const network = { bridge, gateway: pool.gateway, guests, nodePorts };
+  const dns = await Promise.all(dnsServersOf(listed("dns")).map((server) => testDnsServer(server, network)));
+  const isExplained = faults.length > 0 || drops.some(({ isTotal }) => isTotal);
+  const wayOut = await checkWayOut({ pool, links, route, usesNat, dns, isExplained });
+  const isSetting = wayOut.check === "host settings";
   return [
-    ...findings("host settings", faults, "none cuts VMs off"),
-    ...findings("guest dns", dns, "the servers that VMs get can be used"),
+    ...faults.map((fault) => asFinding("host settings", fault)),
+    ...(faults.length > 0 || isSetting ? [] : [ok("host settings", "none cuts VMs off")]),
+    wayOut,
+    ...dnsFindings(dns, isExplained || wayOut.state !== "ok", drops),
   ];
 }
 
-function findings(
-  check: string,
-  faults: readonly (Report | undefined)[],
-  sound: string,
+/** A server that is out of reach for a cause that another finding names is not blamed. */
+function dnsFindings(
+  results: readonly DnsResult[],
+  isCutOff: boolean,
+  drops: readonly FirewallDrop[],
 ): readonly Finding[] {
-  const found = faults.filter((fault) => fault !== undefined);
-  return found.length === 0 ? [ok(check, sound)] : found.map((fault) => asFinding(check, fault));
+  const check = "guest dns";
+  const failed = results.filter(({ outcome }) => outcome !== "works");
+  const isExplained = ({ outcome, route, cause = "" }: DnsResult): boolean =>
+    outcome === "dropped"
+      ? drops.some(({ where }) => cause.endsWith(where))
+      : isCutOff && (outcome === "unrouted" || (outcome === "silent" && route?.exit !== ""));
+  const own = failed.filter((one) => !isExplained(one));
+  if (own.length > 0) return own.map(({ server, cause = "" }) => findingOf(check, { server, cause }));
+  if (failed.length > 0) return [skipped(check, "the fault above keeps VMs from their servers")];
+  return [results.length === 0 ? skipped(check, "VMs get no IPv4 server") : ok(check, "the servers that VMs get can be used")];
 }

@@ -8,7 +8,7 @@ import type { OtherNodes } from "#cli/doctor/traffic/other-nodes.ts";
 import type { Context } from "#cli/context.ts";
 import { EXIT_OK, EXIT_PROBLEMS } from "#cli/exit-codes.ts";
 import { findingsInWords, summaryOf } from "#cli/doctor/findings-text.ts";
-import { pathsInWords } from "#cli/doctor/paths-text.ts";
+import { pathsInWords, verdictOf } from "#cli/doctor/paths-text.ts";
 import { outputOption, showAnswer } from "#cli/output.ts";
 import { addSettings } from "#cli/setting-options.ts";
 import { BrokerError } from "#core/errors.ts";
@@ -113,7 +113,8 @@ async function testTraffic(
     },
   );
   signal.throwIfAborted();
-  await showAnswer(context, command, findings, (wide) => pathsInWords(findings, wide));
+  const verdict = verdictOf(findings, text, [to, watch, cluster].every((one) => one === undefined));
+  await showAnswer(context, command, findings, (wide) => `${pathsInWords(findings, wide)}\n${verdict}`);
   context.exit(exitCodeOf(findings));
 }
 

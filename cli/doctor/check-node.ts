@@ -30,17 +30,25 @@ export async function checkNode(
           pool,
           await readCloudSide(pool, { environment: cloudEnvironment() }, context.interrupted()),
         );
+  const drops = typeof facts.firewallDrops === "string" ? [] : facts.firewallDrops;
+  const host =
+    pool !== undefined && facts.brokerState === "running"
+      ? await checkHostSettings(pool, context.client(config), drops)
+      : [];
   return [
     ...(await checkWithGuards(facts, config)),
     ...(await checkKubelet(config, pool)),
-    ...(await checkHost(pool, facts.brokerState === "running")),
-    ...(pool !== undefined && facts.brokerState === "running"
-      ? await checkHostSettings(pool, context.client(config))
-      : []),
+    ...withOneNatFinding([...(await checkHost(pool, facts.brokerState === "running")), ...host]),
     ...(asksCloud
       ? await context.terminal.progress("reading the cloud", cloud)
       : checkCloud(pool, undefined)),
   ];
+}
+
+/** The rules only suggest that NAT is missing. A failed test proves it, and replaces that warning. */
+function withOneNatFinding(findings: readonly Finding[]): readonly Finding[] {
+  const last = findings.findLast(({ check }) => check === "outbound traffic");
+  return findings.filter((one) => one.check !== "outbound traffic" || one === last);
 }
 
 /** guards.json can turn the MAC check off. A check that it leaves on still counts as a default. */

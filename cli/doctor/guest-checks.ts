@@ -5,6 +5,7 @@ import type { DhcpListener } from "./dhcp-listeners.ts";
 import type { DoctorConfig, MachineFacts } from "./machine-facts.ts";
 import { type Finding, asFinding, findingOf, ok, skipped } from "#core/problems/finding.ts";
 import { SYMPTOMS } from "#core/problems/row.ts";
+import { NO_WAY_OUT } from "#core/problems/traffic.ts";
 
 /** Without nft the broker serves, and two things are not held back. */
 export function checkNft(
@@ -30,15 +31,15 @@ export function checkGuestMacs(
   return { ...findingOf(check), state: guestMacCheck === true ? "problem" : "warning" };
 }
 
-/** A firewall that somebody set up may be wanted so: without DHCP nothing works, the rest is told. */
+/** A firewall that lets some traffic pass may be meant so, and gives a warning. */
 export function checkOtherFirewalls({ firewallDrops: drops }: MachineFacts): readonly Finding[] {
   const check = "other firewalls";
   if (typeof drops === "string") return [findingOf("other firewalls/unreadable", { cause: drops })];
   if (drops.length === 0) return [ok(check, "drop nothing that VMs need")];
-  return drops.map(({ kind, what, where, remedy }) =>
+  return drops.map(({ kind, what, where, remedy, isTotal = false }) =>
     asFinding(check, {
-      severity: kind === "dhcp" ? "problem" : "warning",
-      what: kind === "dhcp" ? SYMPTOMS.noLease : SYMPTOMS.acrossHosts,
+      severity: kind === "dhcp" || isTotal ? "problem" : "warning",
+      what: kind === "dhcp" ? SYMPTOMS.noLease : isTotal ? NO_WAY_OUT : SYMPTOMS.acrossHosts,
       why: `${what} are dropped: ${where}`,
       ...remedy,
     }),

@@ -3,6 +3,10 @@
 import { RELOAD, type Rows } from "./row.ts";
 
 const CUT_OFF = { severity: "problem", what: "VMs and pods have no network" } as const;
+export const NO_WAY_OUT = "VMs and pods reach no other host";
+const UPLINK = { severity: "problem", what: NO_WAY_OUT } as const;
+const OPENS_ALL =
+  "only if other hosts should open connections to VMs: this opens every port of every VM and pod to them";
 const FAILS = { severity: "problem" } as const;
 const FIREWALLD = "firewall-cmd --permanent";
 const ZONE = `${FIREWALLD} --zone=cocoon-net`;
@@ -27,6 +31,11 @@ export const TRAFFIC_PROBLEMS = {
     advice: "add this rule where the host's rules are loaded from, and run",
     run: "{command}",
   },
+  "other firewalls/accept-inbound": {
+    advice: `${OPENS_ALL}. Add it where the host's rules are loaded from, and run`,
+    run: "{command}",
+  },
+  "other firewalls/ufw-inbound": { advice: OPENS_ALL, run: "ufw {words}" },
   "other firewalls/rule": {
     advice:
       "narrow or delete that rule; to accept VMs' packets before it would lift the rules after it",
@@ -85,6 +94,27 @@ export const TRAFFIC_PROBLEMS = {
     ...CUT_OFF,
     why: "the node has {answer}",
     advice: "correct the node's routes and routing rules",
+  },
+  "uplink/no-carrier": {
+    ...UPLINK,
+    why: "the link {link} has no carrier",
+    advice: "check its cable and its switch port, or the virtual network behind it",
+  },
+  "uplink/silent-router": {
+    ...UPLINK,
+    why: "the router {router} does not answer ARP on {link}",
+    advice: "check that router, and the switch or VLAN between it and {link}",
+  },
+  "uplink/wrong-router": {
+    ...UPLINK,
+    why: "the router {router} has the MAC {mac}, but the node has a permanent neighbour entry with another",
+    run: "ip neighbour del {router} dev {link}",
+  },
+  "uplink/nothing-beyond": {
+    ...UPLINK,
+    why: "{link} is up, but nothing beyond {router} answers: neither DNS queries nor pings to {servers}",
+    advice:
+      "check {router} and its way out; if only these servers are down or closed, set dns to servers that VMs can reach",
   },
   "guest dns": {
     what: "VMs resolve names slowly, or not at all",
@@ -194,6 +224,47 @@ export const TRAFFIC_PROBLEMS = {
     ...FAILS,
     why: "the guest on {port} does not answer",
     advice: "check the guest's address and firewall",
+  },
+  "path/guest-dead": {
+    ...FAILS,
+    why: "the guest on {port} does not answer ARP for {ip}",
+    advice: "look inside the guest: it hangs, its interface is down, or it does not have {ip}",
+  },
+  "path/guest-stalled": {
+    ...FAILS,
+    why: "no process reads the frames on {port}, so the VM is paused or its hypervisor hangs",
+    advice: "resume or restart the VM",
+  },
+  "path/guest-route": {
+    ...FAILS,
+    why: "the guest answers its gateway but not {source}, so it has no route there through {gateway}",
+    advice: "inside the guest, set the default route to {gateway}, and delete any other route that covers {source}",
+  },
+  "path/guest-route-unsure": {
+    why: "the guest answers pings from its gateway but not from {source}",
+    advice:
+      "check that the guest's default route leads to {gateway}; its firewall may also admit only its own subnet",
+  },
+  "path/dns-error": {
+    ...FAILS,
+    why: "the server answers {code}",
+    advice: "repair that server, or set dns to servers that resolve names for VMs",
+  },
+  "path/dns-loopback": {
+    ...FAILS,
+    why: "in a VM, that address is the VM itself",
+    advice: "set dns to host or to other servers",
+  },
+  "path/reported": {
+    ...FAILS,
+    why: "{sender} reports that {meaning}",
+    advice: "look for the fault on {sender}, or right behind it",
+  },
+  "path/covered": {
+    ...FAILS,
+    why: "the route {range} of {link} covers {to}, and no host on {link} has that address",
+    advice:
+      "give {link} a subnet that your network does not use (Docker: bip and default-address-pools), or add a narrower route to {to}",
   },
   "path/refused": {
     ...FAILS,

@@ -11,23 +11,23 @@ import {
   untracked,
 } from "#broker/linux/host-settings.ts";
 import { type LinkFacts, linesFrom } from "#broker/linux/link-facts.ts";
+import { filters, linkState, queues, stalled } from "#broker/linux/link-faults.ts";
+import { silentRouter } from "#broker/linux/uplink.ts";
 import { ipFamily, parseIp } from "#core/address/address.ts";
 import type { Report } from "#core/problems/row.ts";
 import { problemOf } from "#core/problems/table.ts";
+import { silentGuest } from "./ask-guest.ts";
 import { ipv6Suspects } from "./ipv6-suspects.ts";
 import { type Flow, type Journey, type Observation, journeyOf, stepsOf } from "./journey.ts";
 import type { PeerGateway } from "./paths.ts";
 import {
   type Suspect,
-  filters,
+  coveringBridge,
   ipsecPolicy,
-  linkState,
   misdirected,
   mtu,
   ownAddress,
   portState,
-  queues,
-  stalled,
   unresolved,
   untracedRule,
   wrongRoute,
@@ -64,6 +64,13 @@ export async function findCause(flow: Flow, seen: Observation, peer?: PeerGatewa
   const isAnswerMissing = request.isDelivered && !hasReply;
   const lost = hasReply ? reply : request;
   const { drop } = lost;
+  const route = await routeOf(lost, seen.bridge);
+  // The owner of that bridge often has a rule that drops the packet, but the route is the cause.
+  const covered =
+    lost.to.kind === "remote" &&
+    ipFamily(flow.to.ip) === 4 &&
+    (await coveringBridge(route, seen.links));
+  if (covered) return { ...covered, why: `inferred: ${covered.why}`, isInferred: true, isOurs: false };
   // Our guards drop a frame that the host has misdirected.
   const misled =
     drop?.table.startsWith("bridge cocoon-net") === true &&
@@ -74,7 +81,6 @@ export async function findCause(flow: Flow, seen: Observation, peer?: PeerGatewa
     const report = problemOf(isGuard ? "path/guard" : "path/rule", { ...drop, family, table });
     return { ...report, isInferred: false, isOurs: SETTING_RULES.test(report.why) };
   }
-  const route = await routeOf(lost, seen.bridge);
   const suspects =
     ipFamily(flow.from.ip) === 6
       ? ipv6Suspects(lost, route, seen)
@@ -169,7 +175,10 @@ function suspectsOf(
     () => linkState(exit),
     () => (port === undefined ? undefined : arpOff(host)),
     () => stalled(exit),
-    () => unresolved(route),
+    async () => {
+      const fault = await unresolved(route);
+      return fault && port ? silentGuest(port.ifname, to.ip) : fault;
+    },
     ...sending(exit),
   ];
   const last = lost.seen.findLast(({ kind }) => kind !== "table" && kind !== "out");
@@ -197,6 +206,9 @@ async function silence(
   const host = links.find(({ ifname }) => ifname === bridge);
   const source = request.seen.at(-1)?.headers.source ?? "";
   if (peer !== undefined) return [() => peerFault(peer, route)];
+  const { report } = request;
+  if (report !== undefined && report.mtu === undefined)
+    return [() => problemOf("path/reported", { sender: report.sender, meaning: report.meaning })];
   if (to.kind === "guest")
     return [
       () => host && arpOff(host),
@@ -224,6 +236,7 @@ async function silence(
   return [
     // The router needs the node's MAC for the reply.
     () => uplink && arpOff(uplink),
+    () => (flow.size === undefined ? undefined : problemOf("path/path-mtu")),
     () => (isTranslated ? undefined : untracked([filterPath(request, route)])),
     () => (route.text.includes(" table ") ? routeFault(route) : undefined),
     () =>
@@ -233,7 +246,7 @@ async function silence(
             links.find(({ ifname }) => ifname === route.exit),
             "egress",
           ),
-    () => (flow.size === undefined ? undefined : problemOf("path/path-mtu")),
+    () => uplink && silentRouter(uplink, route),
     () => problemOf(isTranslated ? "path/no-reply" : "path/no-nat", { link: exit, source }),
   ];
 }

@@ -1,202 +1,134 @@
-// doctor --traffic SUBJECT: follows packets from the port of a running VM or pod, and packets towards it.
+// doctor --traffic SUBJECT: follows packets from the port of a running VM or pod and towards it, and asks the guest itself.
 
-import { randomInt } from "node:crypto";
 import { OUTSIDE } from "#broker/firewall/paths.ts";
 import { lookUpRoute, untracked } from "#broker/linux/host-settings.ts";
-import type { LinkFacts } from "#broker/linux/link-facts.ts";
-import { type Ip, ip, macFromBytes, parseMac } from "#core/address/address.ts";
-import { asError } from "#core/errors.ts";
+import { uplinkFault } from "#broker/linux/uplink.ts";
+import { type Ip, parseMac } from "#core/address/address.ts";
+import type { Report } from "#core/problems/row.ts";
 import { problemOf } from "#core/problems/table.ts";
+import { type Gateway, answersArp, askForRoute, silentGuest } from "./ask-guest.ts";
 import { filterPath, findCause, routeOf } from "./causes.ts";
-import { type Remote, exchange } from "./exchange.ts";
-import { type Injector, SEQUENCE, openInjector } from "./inject.ts";
-import { type End, type Flow, type Observation, journeyOf, marksOf, observe } from "./journey.ts";
-import { nodeNamespace } from "./namespace.ts";
-import { ARP_PORT } from "./packet.ts";
-import { type PathFinding, faultFinding, pathFinding, withSteps } from "./path-finding.ts";
+import { type GuestNetwork, OUTSIDE_IPV6, type Probe, type SizeProbes, probesOf } from "./guest-probes.ts";
+import { type Sender, openSender } from "./guest-sender.ts";
+import { type Journey, type Observation, journeyOf } from "./journey.ts";
+import { dnsCodeName, isDnsAnswer } from "./packet.ts";
+import { type PathFinding, faultFinding, pathFinding, untested, withSteps } from "./path-finding.ts";
 import { describeExchange } from "./paths.ts";
 import type { RunningGuest } from "./running-guest.ts";
-import { poll } from "./socket.ts";
 import { portState, untracedRule } from "./suspects.ts";
-import { ANSWER_LIMIT, OWN_PORTS } from "./test-paths.ts";
-import { startTrace } from "./trace.ts";
 
-const HTTPS = 443;
-/** Reserved for documentation (RFC 9637), so no host has it. */
-const OUTSIDE_IPV6 = ip("3fff::213");
-/** Milliseconds for a packet that stays on the node. */
-const LOCAL_LIMIT = 250;
-const REMOTE_MAC = macFromBytes(Buffer.of(2, 0, 0, 0, 0, 1));
+/** The IP and TCP headers, which an MSS leaves out. */
+const HEADER_BYTES = 40;
+/** Every IPv4 link carries this much (RFC 791). */
+const LEAST_MTU = 68;
 
-export interface GuestNetwork {
-  readonly bridge: LinkFacts;
-  readonly gateway: Ip;
-  readonly twins?: { readonly guest: Ip; readonly gateway: Ip } | undefined;
-  readonly target: Remote | undefined;
-  /** The node translates guests' addresses. */
-  readonly usesNat: boolean;
-}
-
-interface Probe extends Flow {
-  readonly names: { readonly from: string; readonly to: string; readonly family?: 6 };
+interface GuestTest {
+  readonly guest: RunningGuest;
+  readonly network: GuestNetwork;
+  readonly gateway: Gateway;
+  readonly sender: Sender;
 }
 
 export async function checkGuest(
   guest: RunningGuest,
   network: GuestNetwork,
 ): Promise<readonly PathFinding[]> {
-  const { bridge, gateway, twins } = network;
+  const { bridge, twins } = network;
   const exitTo = async (to: Ip, from: Ip): Promise<string | undefined> =>
     (await lookUpRoute({ from, to, entry: "" })).exit || undefined;
-  const uplink = await exitTo(OUTSIDE, gateway);
+  const uplink = await exitTo(OUTSIDE, network.gateway);
   const ipv6Uplink = twins && (await exitTo(OUTSIDE_IPV6, twins.gateway));
-  const probes = probesOf(guest, network, uplink, ipv6Uplink);
-  const entries = [guest.port.ifname, ...(uplink === undefined ? [] : [uplink])];
-  await using undo = new AsyncDisposableStack();
-  const open = (link: string, mac: RunningGuest["mac"]): Promise<Injector | Error> =>
-    openInjector(link, mac).then((one) => undo.use(one), asError);
-  const [fromPort, fromUplink] = await Promise.all([
-    open(guest.port.ifname, guest.mac),
-    uplink === undefined ? undefined : open(uplink, REMOTE_MAC),
-  ]);
-  // The sequence number still finds a segment whose addresses NAT has changed.
-  const held = [
-    `ip daddr ${OUTSIDE}`,
-    `ip6 daddr ${OUTSIDE_IPV6}`,
-    ...probes
-      .filter(({ isHeld }) => isHeld)
-      .map(({ port }) => `ip id ${port} tcp sequence ${SEQUENCE}`),
-  ];
-  const trace = undo.use(await startTrace({ marks: probes.flatMap(marksOf), entries, held }));
-  const injectorOf = ({ from, isHeld, names }: Probe): Injector | Error | undefined => {
-    if (isHeld === true && !trace.families.includes(names.family === 6 ? "ip6" : "ip"))
-      return new Error("the kernel cannot trace: that needs nft and Linux 5.12");
-    return { guest: fromPort, remote: fromUplink, node: undefined }[from.kind];
-  };
-  const send = (probe: Probe, flag?: "reset"): Promise<unknown> | void => {
-    const injector = injectorOf(probe);
-    const own = { namespace: nodeNamespace, ip: probe.from.ip, mtu: bridge.mtu };
-    if (injector === undefined)
-      return exchange(own, probe.to, { protocol: "icmp", port: probe.port }, 0);
-    if (!(injector instanceof Error))
-      injector.send(
-        probe,
-        probe.from.kind === "guest" ? parseMac(bridge.address ?? "") : undefined,
-        flag,
-      );
-  };
-  const look = () => observe(trace, bridge.ifname);
-  const sent = probes.filter((probe) => !(injectorOf(probe) instanceof Error));
-  // A link drops frames until the kernel has seen its carrier, and one lost packet is no fault.
-  const unfinished = (seen: Observation) => sent.filter((probe) => !hasEnded(probe, seen));
-  for (const isRepeat of [false, true]) {
-    const open = unfinished(look());
-    const isFar = isRepeat && open.some(({ names }) => names.to === "target");
-    await Promise.all(open.map(async (probe) => send(probe)));
-    await poll(
-      isFar ? ANSWER_LIMIT : LOCAL_LIMIT,
-      () => unfinished(look()).length === 0 || undefined,
-    );
-    await trace.settle();
-  }
-  const seen = look();
-  // The target must not keep a half-open connection.
-  for (const probe of sent)
-    if (probe.protocol === "tcp" && probe.isHeld !== true) void send(probe, "reset");
-  return await Promise.all(
-    probes.map(async (probe) => {
-      const injector = injectorOf(probe);
-      return injector instanceof Error
-        ? unsent(probe, injector, guest, network, seen)
-        : judge(probe, network, seen);
+  const { first, sized } = probesOf(guest, network, uplink, ipv6Uplink);
+  const all = [...first, ...sized.flatMap(({ small, large }) => [small, ...large])];
+  await using sender = await openSender(guest, network, uplink, all);
+  const gateway = { ip: network.gateway, mac: parseMac(bridge.address ?? "") ?? guest.mac };
+  const test = { guest, network, gateway, sender };
+  const seen = await sender.send(first);
+  const rows = await Promise.all(
+    first.map(async (probe) => {
+      const finding = await judge(probe, test, seen);
+      if (finding.result !== "passes" || probe.names.family === 6) return [finding];
+      if (probe.from.kind === "node") return [finding, await checkRoute(test)];
+      if (probe.names.to !== "target") return [finding];
+      const mss = journeyOf(seen, probe, true).seen.findLast(({ headers }) => headers.mss)?.headers.mss;
+      const size = Math.min(bridge.mtu, (mss ?? Infinity) + HEADER_BYTES);
+      return [finding, await checkSize(sized, Math.max(size, LEAST_MTU), test)];
     }),
+  );
+  const podDns = untested(
+    { from: guest.ip, to: "dns" },
+    "a container gets its DNS servers from its runtime; --watch shows its queries",
+  );
+  return withSpareDns([...rows.flat(), ...(guest.ifname === undefined ? [] : [podDns])]);
+}
+
+/** While one server answers, the failure of another only slows the VM down. */
+function withSpareDns(rows: readonly PathFinding[]): readonly PathFinding[] {
+  const hasDns = rows.some(({ to, result }) => to === "dns" && result === "passes");
+  return rows.map((row) =>
+    hasDns && row.to === "dns" && row.state === "problem" ? { ...row, state: "warning" } : row,
   );
 }
 
-function probesOf(
-  guest: RunningGuest,
-  { bridge, gateway, target, twins }: GuestNetwork,
-  uplink: string | undefined,
-  ipv6Uplink: string | undefined,
-): readonly Probe[] {
-  const ends = {
-    guest: { kind: "guest", ip: guest.ip, mac: guest.mac, link: guest.port.ifname },
-    gateway: { kind: "node", ip: gateway },
-    node: { kind: "node", ip: gateway },
-    outside: { kind: "remote", ip: OUTSIDE, link: uplink },
-    target: { kind: "remote", ip: target?.ip ?? OUTSIDE },
-  } satisfies Record<string, End>;
-  let port = randomInt(...OWN_PORTS);
-  const probe = (from: keyof typeof ends, to: keyof typeof ends, more: Partial<Flow>): Probe => ({
-    names: { from: from === "guest" ? guest.ip : from, to: to === "guest" ? guest.ip : to },
-    from: ends[from],
-    to: ends[to],
-    protocol: "icmp",
-    port: port++,
-    serverPort: 0,
-    isInjected: from !== "node",
-    ...more,
-  });
-  const held = { protocol: "tcp", serverPort: HTTPS, isHeld: true } as const;
-  // IPv6 has no identification field, so an injected ping is recognised by its identifier.
-  const overIpv6 = (one: Probe): readonly Probe[] => {
-    if (twins === undefined) return [];
-    const twin = (end: End): End =>
-      end.kind === "remote"
-        ? { ...end, ip: OUTSIDE_IPV6, link: ipv6Uplink }
-        : { ...end, ip: end.kind === "guest" ? twins.guest : twins.gateway };
-    const name = (text: string): string => (text === guest.ip ? twins.guest : text);
-    const names = { from: name(one.names.from), to: name(one.names.to), family: 6 } as const;
-    return [{ ...one, names, from: twin(one.from), to: twin(one.to), isInjected: false }];
-  };
-  return [
-    probe("guest", "gateway", { protocol: "arp", port: ARP_PORT, isInjected: false }),
-    probe("guest", "gateway", {}),
-    probe("guest", "gateway", { size: bridge.mtu }),
-    probe("node", "guest", {}),
-    target === undefined
-      ? probe("guest", "outside", held)
-      : probe("guest", "target", { protocol: "tcp", serverPort: target.port ?? 0 }),
-    ...(target === undefined && uplink !== undefined ? [probe("outside", "guest", held)] : []),
-    ...[probe("guest", "gateway", {}), probe("node", "guest", {})].flatMap(overIpv6),
-    ...(ipv6Uplink === undefined ? [] : overIpv6(probe("guest", "outside", { isHeld: true }))),
-  ];
+/** The other probes do not use the guest's routes. */
+async function checkRoute({ guest, network, gateway }: GuestTest): Promise<PathFinding> {
+  const { target, bridge } = network;
+  const exit = target && (await lookUpRoute({ from: guest.ip, to: target.ip, entry: bridge.ifname })).exit;
+  // A guest reaches its neighbours and the node without a default route.
+  const source = target !== undefined && exit && exit !== bridge.ifname ? target.ip : OUTSIDE;
+  const names = { from: guest.ip, to: "gateway" };
+  const what = "its own route";
+  const { far, near } = await askForRoute(guest, gateway, source);
+  if (far.length > 0) return pathFinding(names, "passes", `${what} to other hosts`);
+  if (near.length === 0) return untested(names, `${what}: the guest answers neither pings nor TCP`);
+  if (network.hasOtherLinks) return untested(names, `${what}: the guest may use another of its interfaces`);
+  const key = near.includes("tcp") ? "path/guest-route" : "path/guest-route-unsure";
+  const fault = problemOf(key, { source: source === OUTSIDE ? "other hosts" : source, gateway: gateway.ip });
+  return faultFinding(names, what, inferred(fault));
 }
 
-function hasEnded(probe: Probe, seen: Observation): boolean {
-  const [request, reply] = [journeyOf(seen, probe, false), journeyOf(seen, probe, true)];
-  const last = probe.isHeld === true || !request.isDelivered ? request : reply;
-  // The broker may be about to correct its guards or a neighbour entry.
-  const isDropped = last.drop !== undefined && !last.drop.table.startsWith("bridge cocoon-net");
-  return reply.isDelivered || isDropped || (probe.isHeld === true && last.isDelivered);
-}
-
-async function judge(
-  probe: Probe,
-  { usesNat }: GuestNetwork,
-  seen: Observation,
+/** Sends the target the largest packet that TCP would send. A router's report of a smaller MTU leads to a smaller packet. */
+async function checkSize(
+  [kind, ...otherKinds]: readonly SizeProbes[],
+  largest: number,
+  test: GuestTest,
 ): Promise<PathFinding> {
+  const names = { from: test.guest.ip, to: "target" };
+  if (kind === undefined)
+    return untested(names, "large packets: the target answers neither pings nor a SYN with data");
+  let size = largest;
+  for (const spare of kind.large) {
+    const probe = { ...spare, size };
+    const seen = await test.sender.send([kind.small, probe]);
+    if (!journeyOf(seen, kind.small, true).isDelivered) break;
+    const smaller = journeyOf(seen, probe, false).report?.mtu ?? 0;
+    if (smaller < LEAST_MTU || smaller >= size || spare === kind.large.at(-1))
+      return judge(probe, test, seen);
+    size = smaller;
+  }
+  return checkSize(otherKinds, largest, test);
+}
+
+const inferred = (fault: Report) => ({ ...fault, why: `inferred: ${fault.why}`, isInferred: true });
+
+const describe = (probe: Probe): string =>
+  probe.names.to === "dns" ? `DNS query to ${probe.to.ip}` : describeExchange(probe);
+
+async function judge(probe: Probe, test: GuestTest, seen: Observation): Promise<PathFinding> {
+  const { names } = probe;
+  const what = describe(probe);
+  if (names.to === "dns" && /^(127|0)\./.test(probe.to.ip))
+    return faultFinding(names, what, problemOf("path/dns-loopback"));
+  const error = test.sender.obstacle(probe);
+  if (error !== undefined) return unsent(probe, error, test, seen);
   const [request, reply] = [journeyOf(seen, probe, false), journeyOf(seen, probe, true)];
-  const { names, isHeld = false } = probe;
-  const what = describeExchange(probe);
   const done = (finding: PathFinding) => withSteps(finding, request, reply);
-  if (isHeld && request.isDelivered) {
-    const isUntranslated =
-      usesNat &&
-      names.family !== 6 &&
-      probe.from.kind === "guest" &&
-      request.seen.at(-1)?.headers.source === probe.from.ip;
-    const fault =
-      isUntranslated &&
-      (await untracked([filterPath(request, await routeOf(request, seen.bridge))]));
+  if (probe.isHeld === true && request.isDelivered) {
+    const fault = await faultAtExit(request, test.network, seen);
     return done(
       fault
-        ? faultFinding(names, what, { ...fault, why: `inferred: ${fault.why}`, isInferred: true })
-        : pathFinding(
-            names,
-            "passes",
-            `${what}, up to the node's exit; the test held it back there`,
-          ),
+        ? faultFinding(names, what, inferred(fault))
+        : pathFinding(names, "passes", `${what}, up to the node's exit; the test held it back there`),
     );
   }
   const isRefused = reply.seen.some(({ headers }) => headers.isReset === true);
@@ -204,12 +136,15 @@ async function judge(
   const isAnswered =
     reply.isDelivered ||
     (probe.from.kind === "node" && reply.seen.length > 0 && seen.families.length === 0);
-  if (isAnswered && !isRefused) return done(pathFinding(names, "passes", what));
-  // A guest need not answer pings.
+  const code = reply.seen.at(-1)?.headers.dnsCode ?? 0;
+  // The node has found the target's name, so the VM's server must find it too.
+  if (isAnswered && (test.network.hostName === undefined ? !isDnsAnswer(code) : code !== 0))
+    return done(faultFinding(names, what, problemOf("path/dns-error", { code: dnsCodeName(code) })));
+  // A reset is an answer to a padded SYN.
+  if (isAnswered && (!isRefused || probe.size !== undefined))
+    return done(pathFinding(names, "passes", what));
   if (probe.to.kind === "guest" && request.isDelivered && reply.seen.length === 0)
-    return done(
-      pathFinding(names, "passes", `${what}, up to its port; the guest itself did not answer`),
-    );
+    return done(await withoutPing(probe, test));
   const cause = await findCause(probe, seen);
   if (cause.isOurs)
     return done(pathFinding(names, "blocked", `by the broker's settings: ${cause.why}`));
@@ -221,26 +156,45 @@ async function judge(
   return done(faultFinding(names, what, isClosedHost ? { ...cause, severity: "warning" } : cause));
 }
 
+/** What would stop a packet that the test held back: missing NAT, a dead link or a dead router. */
+async function faultAtExit(
+  request: Journey,
+  { usesNat }: GuestNetwork,
+  { bridge, links }: Observation,
+): Promise<Report | undefined> {
+  if (request.from.kind !== "guest" || request.to.ip !== OUTSIDE) return undefined;
+  const route = await routeOf(request, bridge);
+  const isUntranslated = usesNat && request.seen.at(-1)?.headers.source === request.from.ip;
+  const link = links.find(({ ifname }) => ifname === route.exit);
+  return (
+    (isUntranslated ? await untracked([filterPath(request, route)]) : undefined) ??
+    (link && (await uplinkFault(link, route)))
+  );
+}
+
+/** A guest need not answer pings, but it must answer ARP. */
+async function withoutPing({ names }: Probe, { guest, gateway }: GuestTest): Promise<PathFinding> {
+  if (names.family === 6) return untested(names, "ping reached its port; the guest did not answer");
+  return (await answersArp(guest, gateway))
+    ? pathFinding(names, "passes", "ARP; the guest ignores pings")
+    : faultFinding(names, "ping", inferred(await silentGuest(guest.port.ifname, guest.ip)));
+}
+
 /** Where a packet cannot be sent, the port and the rules are read. */
 async function unsent(
   probe: Probe,
   error: Error,
-  guest: RunningGuest,
-  { bridge }: GuestNetwork,
+  { guest, network }: GuestTest,
   seen: Observation,
 ): Promise<PathFinding> {
   const request = journeyOf(seen, probe, false);
   const fault =
-    (await portState(guest.port, bridge)) ??
+    (await portState(guest.port, network.bridge)) ??
     (probe.protocol === "arp" || probe.names.family === 6
       ? undefined
       : await untracedRule(filterPath(request, await routeOf(request, seen.bridge)), false));
-  const what = `${describeExchange(probe)} was not sent (${error.message})`;
+  const what = `${describe(probe)} was not sent (${error.message})`;
   return fault === undefined
     ? faultFinding(probe.names, what, problemOf("path/unsent"), "skipped")
-    : faultFinding(probe.names, what, {
-        ...fault,
-        why: `inferred: ${fault.why}`,
-        isInferred: true,
-      });
+    : faultFinding(probe.names, what, inferred(fault));
 }

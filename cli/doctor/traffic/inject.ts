@@ -8,7 +8,7 @@ import { sendArp } from "#broker/linux/packets/arp-scan.ts";
 import { closeSocket, linkAddress, openFrameSocket } from "#broker/linux/packets/dhcp-libc.ts";
 import { type Mac, ipFamily, ipv4ToUint, macToBytes } from "#core/address/address.ts";
 import { complement, sum } from "#broker/dhcp/checksum.ts";
-import { writeIpHeader } from "#broker/linux/packets/ip-datagram.ts";
+import { HEADERS_SIZE, writeDatagram, writeIpHeader } from "#broker/linux/packets/ip-datagram.ts";
 import { ETHER_TYPES } from "./capture.ts";
 import { type Flow, INJECTOR } from "./journey.ts";
 import { addVeth, createNamespace, randomMac } from "./namespace.ts";
@@ -61,27 +61,38 @@ export async function openInjector(link: string, mac: Mac): Promise<Injector> {
           sender: { mac, ip: flow.from.ip },
           target: { ip: flow.to.ip },
         });
-      const type = Buffer.of(ETHER_TYPES.ip >> 8, 0);
-      const ping = Buffer.of(ECHO[6].request, 0, 0, 0, flow.port >> 8, flow.port, 0, 0);
-      const frame =
-        ipFamily(flow.from.ip) === 6
-          ? writeFrame({ mac, ip: flow.from.ip }, { mac: to, ip: flow.to.ip }, ICMPV6, ping)
-          : Buffer.concat([macToBytes(to), macToBytes(mac), type, datagram(flow, flag)]);
-      const address = linkAddress(index, frame.readUInt16BE(12));
-      socketCalls.sendto(fd, frame, frame.length, 0, address, address.length);
+      sendFrame(fd, index, frameOf(flow, mac, to, flag));
     },
     [Symbol.asyncDispose]: () => kept.disposeAsync(),
   };
 }
 
-/** A ping (RFC 792), or a TCP segment without data (RFC 9293). */
-function datagram(
-  { from, to, protocol, port, serverPort, size = 40 }: Flow,
-  flag: keyof typeof TCP_FLAGS,
-): Buffer {
+/** The request of an IP flow, from one MAC to another. */
+export function frameOf(flow: Flow, from: Mac, to: Mac, flag: keyof typeof TCP_FLAGS = "syn"): Buffer {
+  const type = Buffer.of(ETHER_TYPES.ip >> 8, 0);
+  const ping = Buffer.of(ECHO[6].request, 0, 0, 0, flow.port >> 8, flow.port, 0, 0);
+  return ipFamily(flow.from.ip) === 6
+    ? writeFrame({ mac: from, ip: flow.from.ip }, { mac: to, ip: flow.to.ip }, ICMPV6, ping)
+    : Buffer.concat([macToBytes(to), macToBytes(from), type, datagram(flow, flag)]);
+}
+
+export function sendFrame(fd: number, link: number, frame: Buffer): void {
+  const address = linkAddress(link, frame.readUInt16BE(12));
+  socketCalls.sendto(fd, frame, frame.length, 0, address, address.length);
+}
+
+/** A ping (RFC 792), a UDP datagram, or a TCP segment (RFC 9293). Zeros pad it to its size. */
+function datagram(flow: Flow, flag: keyof typeof TCP_FLAGS): Buffer {
+  const { from, to, protocol, port, serverPort, payload } = flow;
+  const size = payload ? HEADERS_SIZE + payload.length : ((flag === "syn" ? flow.size : undefined) ?? 40);
   const bytes = Buffer.alloc(size);
   const body = bytes.subarray(20);
   const ends = { source: ipv4ToUint(from.ip), destination: ipv4ToUint(to.ip) };
+  if (payload) {
+    writeDatagram(bytes, { ...ends, sourcePort: port, destinationPort: serverPort }, payload);
+    writeIpHeader(bytes, ends, PROTOCOLS.udp, size, port);
+    return bytes;
+  }
   writeIpHeader(bytes, ends, PROTOCOLS[protocol === "tcp" ? "tcp" : "icmp"], size, port);
   if (protocol === "tcp") {
     body.set([port >> 8, port, serverPort >> 8, serverPort]);

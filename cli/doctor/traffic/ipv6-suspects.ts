@@ -1,20 +1,11 @@
 // What may have stopped an IPv6 packet that no traced rule dropped. The last suspect always answers.
 
 import type { Route } from "#broker/linux/host-settings.ts";
+import { filters, linkState, queues, stalled } from "#broker/linux/link-faults.ts";
 import { sysctls } from "#broker/linux/sysctl.ts";
 import { problemOf } from "#core/problems/table.ts";
 import type { Journey, Observation } from "./journey.ts";
-import {
-  type Suspect,
-  filters,
-  linkState,
-  misdirected,
-  mtu,
-  portState,
-  queues,
-  stalled,
-  unresolved,
-} from "./suspects.ts";
+import { type Suspect, misdirected, mtu, portState, unresolved } from "./suspects.ts";
 
 const FORWARDING = "net/ipv6/conf/all/forwarding";
 

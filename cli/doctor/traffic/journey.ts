@@ -2,7 +2,7 @@
 
 import { type Ip, ipFamily, ipv4ToUint } from "#core/address/address.ts";
 import type { Mark } from "./capture.ts";
-import type { Headers } from "./packet.ts";
+import type { Headers, IcmpError } from "./packet.ts";
 import type { Sighting, Trace, TracedRule } from "./trace.ts";
 
 /** Where a packet starts or ends. */
@@ -23,6 +23,8 @@ export interface Flow {
   readonly port: number;
   readonly serverPort: number;
   readonly size?: number | undefined;
+  /** The data of an injected UDP datagram. */
+  readonly payload?: Uint8Array;
   /** The request has `port` as its IP identification too, and is recognised by that. */
   readonly isInjected?: boolean;
   /** Our own rule drops the request after its last hook. */
@@ -57,6 +59,8 @@ export interface Journey {
   /** It came from a guest, and was not seen in the bridge. */
   readonly missedBridge: boolean;
   readonly isDelivered: boolean;
+  /** The ICMP error that an injected request caused, if it reached the sender's port. */
+  readonly report: IcmpError | undefined;
 }
 
 /** The start of the names of the links by which frames are injected. */
@@ -69,6 +73,9 @@ export function marksOf({ protocol, port, from }: Flow): readonly Mark[] {
   const type = ipFamily(from.ip) === 4 ? "ip" : "ip6";
   return PORT_OFFSETS[type].map((offset) => ({ type, offset, bytes: 2, value: port }));
 }
+
+/** An ICMP error quotes the request's IP header after 28 bytes. Put these marks last: a filter gives up on a shorter packet. */
+export const errorMark = ({ port }: Flow): Mark => ({ type: "ip", offset: 32, bytes: 2, value: port });
 
 /** Marks the packets from the address and those to it. */
 export const addressMarks = (type: "ip" | "arp", ip: Ip): readonly Mark[] =>
@@ -134,6 +141,10 @@ export function journeyOf(
     drop: rules.find(({ verdict }) => /^(drop|queue|stolen)$/.test(verdict)),
     exit: to.kind === "node" ? undefined : departure?.place,
     missedBridge,
+    report: sightings.find(
+      ({ kind, place, headers }) =>
+        kind === "out" && place === from.link && headers.report?.id === flow.port,
+    )?.headers.report,
     isDelivered: hasArrived && (!missedBridge || flow.isWatched === true),
   };
 }

@@ -15,10 +15,27 @@ export interface Headers {
   /** The IP header's identification, which NAT does not change. */
   readonly id: number;
   readonly length: number;
+  /** Only captured bytes show the fields from here on. */
   readonly isReset?: boolean;
+  /** The largest segment that a SYN announces. */
+  readonly mss?: number | undefined;
+  /** The RCODE of a DNS response. */
+  readonly dnsCode?: number | undefined;
+  readonly report?: IcmpError | undefined;
+}
+
+/** An ICMP error of IPv4 (RFC 792). */
+export interface IcmpError {
+  readonly sender: string;
+  readonly meaning: string;
+  /** The identification of the packet that caused it. */
+  readonly id: number;
+  /** The next link's MTU, if the packet was too large (RFC 1191). */
+  readonly mtu?: number | undefined;
 }
 
 export const ARP_PORT = 1;
+export const DNS_PORT = 53;
 export const PROTOCOLS = { icmp: 1, tcp: 6, udp: 17 } as const;
 export const ECHO = { 4: { request: 8, reply: 0 }, 6: { request: 128, reply: 129 } } as const;
 export const TCP_FLAGS = { syn: 2, reset: 4 } as const;
@@ -67,9 +84,14 @@ export function headersInBytes(bytes: Buffer, isArp: boolean): Headers {
   const { request, reply } = ECHO[isIpv6 ? 6 : 4];
   const isEcho = inner[0] === request || inner[0] === reply;
   const [at, size] = isIpv6 ? [8, 16] : [12, 4];
+  const source = readIp(bytes.subarray(at, at + size)) ?? "";
+  const isDnsResponse = protocol === "udp" && inner.readUInt16BE(0) === DNS_PORT;
   return {
     protocol,
-    source: readIp(bytes.subarray(at, at + size)) ?? "",
+    source,
+    mss: protocol === "tcp" ? mssIn(inner) : undefined,
+    dnsCode: isDnsResponse ? (inner[11] ?? 0) & 0xf : undefined,
+    report: protocol === "icmp" && !isIpv6 ? errorIn(inner, source) : undefined,
     destination: readIp(bytes.subarray(at + size, at + 2 * size)) ?? "",
     id: isIpv6 ? 0 : bytes.readUInt16BE(4),
     length: bytes.readUInt16BE(isIpv6 ? 4 : 2),
@@ -79,3 +101,32 @@ export function headersInBytes(bytes: Buffer, isArp: boolean): Headers {
       : { sourcePort: inner.readUInt16BE(0), destinationPort: inner.readUInt16BE(2) }),
   };
 }
+
+/** Systems put the MSS option first. */
+const mssIn = (tcp: Buffer): number | undefined =>
+  tcp.length >= 24 && tcp.readUInt8(12) >> 4 > 5 && tcp.readUInt16BE(20) === 0x0204
+    ? tcp.readUInt16BE(22)
+    : undefined;
+
+const [UNREACHABLE, TIME_EXCEEDED, TOO_LARGE] = [3, 11, 4];
+const UNREACHABLE_CODES = [
+  "it has no route there",
+  "that host does not answer",
+  "the protocol is refused",
+  "nothing listens on that port, or a firewall rejects it",
+  "the packet is too large",
+];
+
+function errorIn(icmp: Buffer, sender: string): IcmpError | undefined {
+  const [type, code = 0] = icmp;
+  if (type !== UNREACHABLE && type !== TIME_EXCEEDED) return undefined;
+  const id = icmp.readUInt16BE(12);
+  if (type === TIME_EXCEEDED) return { sender, id, meaning: "the TTL ran out, as in a routing loop" };
+  const meaning = UNREACHABLE_CODES[code] ?? "a firewall or a routing rule prohibits it";
+  return { sender, id, meaning, mtu: code === TOO_LARGE ? icmp.readUInt16BE(6) : undefined };
+}
+
+const DNS_CODES = ["NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED"];
+export const dnsCodeName = (code: number): string => DNS_CODES[code] ?? `the code ${code}`;
+/** A server that works gives one of these. */
+export const isDnsAnswer = (code: number): boolean => /NOERROR|NXDOMAIN/.test(dnsCodeName(code));

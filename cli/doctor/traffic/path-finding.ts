@@ -46,6 +46,13 @@ export const pathFinding = (
   remedy: "",
 });
 
+/** A test that cannot tell anything about this guest, which is no fault. */
+export const untested = (names: Names, detail: string): PathFinding => ({
+  ...pathFinding(names, "skipped", detail),
+  state: "ok",
+  skipped: true,
+});
+
 /** `lead` says what was tried. */
 export function faultFinding(
   names: Names,

@@ -9,6 +9,8 @@ export interface RunningGuest {
   readonly ip: Ip;
   readonly mac: Mac;
   readonly port: LinkFacts;
+  /** A container's name for its interface. */
+  readonly ifname?: string | undefined;
 }
 
 /** Undefined if the holder has no port on this host. */
@@ -30,7 +32,7 @@ export async function findGuest(
       ? link.ifname === name
       : link.ifindex === inner.link_index && link.link_index === inner.ifindex,
   );
-  return port && mac && { ip: ip(lease.ip), mac, port };
+  return port && mac && { ip: ip(lease.ip), mac, port, ifname: inner?.ifname };
 }
 
 async function containerLink({

@@ -1,9 +1,11 @@
 // Reads what may have stopped a packet that no traced rule dropped. Each suspect returns the fault, or undefined.
 
-import { type Path as FilterPath, describeDrop, remedyFor } from "#broker/firewall/paths.ts";
-import { type Route, routeFault, spanningTree } from "#broker/linux/host-settings.ts";
-import { type LinkFacts, linesFrom, readFilters, readQueues } from "#broker/linux/link-facts.ts";
+import { OUTSIDE, type Path as FilterPath, describeDrop, remedyFor } from "#broker/firewall/paths.ts";
+import { type Route, lookUpRoute, routeFault, spanningTree } from "#broker/linux/host-settings.ts";
+import { type LinkFacts, linesFrom } from "#broker/linux/link-facts.ts";
+import { linkState } from "#broker/linux/link-faults.ts";
 import { blockedPaths } from "#broker/linux/packet-filters.ts";
+import { askNeighbour } from "#broker/linux/uplink.ts";
 import { ipFamily } from "#core/address/address.ts";
 import type { Report } from "#core/problems/row.ts";
 import { problemOf } from "#core/problems/table.ts";
@@ -11,14 +13,6 @@ import type { End, Journey } from "./journey.ts";
 
 export type Suspicion = Promise<Report | undefined>;
 export type Suspect = () => Suspicion | Report | undefined;
-
-/** A link that is down, or without a carrier. */
-export function linkState(facts: LinkFacts | undefined): Report | undefined {
-  if (facts === undefined) return undefined;
-  const { ifname: link, flags } = facts;
-  if (!flags.includes("UP")) return problemOf("path/link-down", { link });
-  return flags.includes("LOWER_UP") ? undefined : problemOf("path/no-carrier", { link });
-}
 
 /** A guest's port that does not forward. */
 export async function portState(facts: LinkFacts | undefined, bridge: LinkFacts): Suspicion {
@@ -41,47 +35,6 @@ export async function portState(facts: LinkFacts | undefined, bridge: LinkFacts)
   return own === wanted
     ? undefined
     : problemOf("path/vlan", { port, own, wanted, bridge: bridge.ifname });
-}
-
-/** A filter that only classifies or mirrors lets the packet go on. A BPF program may do anything. */
-const DROPS = /\b(drop|shot|stolen)\b/;
-const MAY_DROP = /\b(drop|shot|stolen|bpf)\b/;
-
-export async function filters(
-  link: LinkFacts | undefined,
-  direction: "ingress" | "egress",
-  actions: RegExp = MAY_DROP,
-): Suspicion {
-  if (link === undefined) return undefined;
-  const found = [
-    ...(await readFilters(link.ifname, direction)),
-    ...(direction === "egress" ? await readFilters(link.ifname, "root") : []),
-  ];
-  const filter = found.find((one) => actions.test(one));
-  if (filter !== undefined)
-    return problemOf("path/filter", { link: link.ifname, direction, filter });
-  return direction === "ingress" && link.xdp !== undefined
-    ? problemOf("path/xdp", { link: link.ifname })
-    : undefined;
-}
-
-/** A queue that holds packets, or else one that has dropped some. */
-export async function queues(link: LinkFacts | undefined): Suspicion {
-  if (link === undefined) return undefined;
-  const all = await readQueues(link.ifname);
-  const queue =
-    all.findLast(({ waiting }) => waiting > 0) ?? all.findLast(({ dropped }) => dropped > 0);
-  return queue && problemOf("path/queue", { link: link.ifname, ...queue });
-}
-
-/** What stops the link's ARP requests too. A BPF program, or earlier drops of a queue that sends, prove too little. */
-export async function stalled(link: LinkFacts | undefined): Suspicion {
-  if (link === undefined) return undefined;
-  const queue = (await readQueues(link.ifname)).findLast(
-    ({ sent, dropped, waiting }) => waiting > 0 || (sent === 0 && dropped > 0),
-  );
-  if (queue !== undefined) return problemOf("path/queue", { link: link.ifname, ...queue });
-  return filters(link, "egress", DROPS);
 }
 
 export const mtu = (link: LinkFacts | undefined, size = 0): Report | undefined =>
@@ -122,6 +75,18 @@ export async function unresolved({ to, exit = "", text }: Route): Suspicion {
   return /FAILED|INCOMPLETE/.test(entry)
     ? problemOf("path/unresolved", { hop, question, link: exit })
     : undefined;
+}
+
+/** The subnet of another bridge on the node, such as docker0, covers the target, and the target is not on that bridge. */
+export async function coveringBridge(route: Route, links: readonly LinkFacts[]): Suspicion {
+  const { from, to, entry, exit, text } = route;
+  const link = links.find(({ ifname }) => ifname === exit);
+  if (link?.linkinfo?.info_kind !== "bridge" || exit === entry || text.includes(" via "))
+    return undefined;
+  const isUplink = (await lookUpRoute({ from, to: OUTSIDE, entry })).exit === exit;
+  if (isUplink || (await askNeighbour(link, to)) !== undefined) return undefined;
+  const routes = await linesFrom("ip", "-4", "route", "show", "match", to, "dev", link.ifname);
+  return problemOf("path/covered", { to, link: link.ifname, range: routes.at(-1)?.split(" ")[0] ?? to });
 }
 
 export async function wrongRoute(route: Route, { to }: Journey, bridge: string): Suspicion {

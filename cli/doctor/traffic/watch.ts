@@ -14,15 +14,20 @@ import {
   journeyOf,
   observe,
 } from "./journey.ts";
-import type { Headers } from "./packet.ts";
-import { type PathFinding, faultFinding, pathFinding, withSteps } from "./path-finding.ts";
+import { DNS_PORT, type Headers, dnsCodeName, isDnsAnswer } from "./packet.ts";
+import { type PathFinding, faultFinding, pathFinding, untested, withSteps } from "./path-finding.ts";
 import type { RunningGuest } from "./running-guest.ts";
+import { poll } from "./socket.ts";
 import { portState } from "./suspects.ts";
 import { type Sighting, startTrace } from "./trace.ts";
 
 const READ_EVERY: Millis = 50;
 /** A packet that was first seen this shortly before the end may still be on its way, or its reply. */
 const GRACE: Millis = 300;
+/** How much longer the answer to a DNS query may take. */
+const DNS_GRACE: Millis = 1_500;
+/** DNS, NTP and QUIC. Other UDP, such as syslog, may get no answer. */
+const ANSWERED_PORTS = [DNS_PORT, 123, 443];
 const MAX_ROWS = 12;
 /** With this many sightings, the trace may have reached its limit. */
 const BUSY = 1_000;
@@ -50,12 +55,16 @@ export async function watchGuest(
   const sent = trace
     .sightings()
     .filter(({ kind, place }) => kind === "in" && place === guest.port.ifname);
-  await sleep(GRACE);
-  await trace.settle();
-  const seen = observe(trace, bridge.ifname);
   const groups = [...Map.groupBy(sent, ({ headers }) => nameOf(headers))].toSorted(
     ([, a], [, b]) => b.length - a.length,
   );
+  await sleep(GRACE);
+  const queries = groups.slice(0, MAX_ROWS).filter(([, [first]]) => first && isQuery(first.headers));
+  await poll(DNS_GRACE, () =>
+    queries.every(([, some]) => answersTo(some, guest, trace.sightings()).length > 0) || undefined,
+  );
+  await trace.settle();
+  const seen = observe(trace, bridge.ifname);
   const rows = await Promise.all(
     groups
       .slice(0, MAX_ROWS)
@@ -66,7 +75,7 @@ export async function watchGuest(
     rows.push(
       pathFinding(names, "skipped", `${groups.length - MAX_ROWS} rarer destinations are not shown`),
     );
-  if (rows.length > 0) return rows;
+  if (rows.length > 0) return weighed(rows);
   const fault = await portState(guest.port, bridge);
   return [
     faultFinding(
@@ -76,6 +85,30 @@ export async function watchGuest(
       fault ? "fails" : "skipped",
     ),
   ];
+}
+
+const isQuery = ({ protocol, destinationPort }: Headers): boolean =>
+  protocol === "udp" && destinationPort === DNS_PORT;
+
+/** The packets that reached the guest's port in answer to these. The packet socket sees all, and the trace only samples. */
+function answersTo(sent: readonly Sighting[], guest: RunningGuest, all: readonly Sighting[]): readonly Headers[] {
+  const asked = new Set(sent.map(({ headers: one }) => `${one.protocol} ${one.destination} ${one.sourcePort}`));
+  return all
+    .filter(({ kind, place }) => kind === "out" && place === guest.port.ifname)
+    .map(({ headers }) => headers)
+    .filter((one) => asked.has(`${one.protocol} ${one.source} ${one.destinationPort}`));
+}
+
+/** One silent server is a warning. It is a problem if no DNS server answers, or no TCP server. */
+function weighed(rows: readonly PathFinding[]): PathFinding[] {
+  const kindOf = ({ to, detail }: PathFinding): string | undefined =>
+    /^\d+ TCP/.test(detail) ? "tcp" : to.endsWith(`:${DNS_PORT}`) ? "dns" : undefined;
+  const working = new Set(rows.filter(({ result }) => result === "passes").map(kindOf));
+  return rows.map((row) =>
+    row.result === "fails" && kindOf(row) !== undefined && !working.has(kindOf(row))
+      ? { ...row, state: "problem" }
+      : row,
+  );
 }
 
 /** A server's replies go to many high ports, and belong together. */
@@ -101,29 +134,31 @@ async function summarise(
   const isLost = reply.seen.length > 0 ? !reply.isDelivered : !request.isDelivered;
   // Nothing need answer a broadcast, and the guards drop its copies for other VMs.
   if (/^(22[4-9]|23\d|255)\./.test(flow.to.ip))
-    return pathFinding(names, "passes", `${what} to a group, not followed`);
+    return untested(names, `${what} to a group, not followed`);
   const isBusy = all.sightings.some(
     ({ kind, headers }) => kind === "enter" && headers.destination === flow.to.ip,
   );
   if (isLost && request.seen.length === 1 && (isBusy || all.sightings.length > BUSY))
     return pathFinding(names, "skipped", `${what}, not among the samples that were traced`);
-  if (
-    !isLost &&
-    (reply.isDelivered ||
-      flow.protocol === "udp" ||
-      name.includes(" from port ") ||
-      flow.port === 0)
-  )
-    return withSteps(
-      pathFinding(names, "passes", `${what}${reply.isDelivered ? ", answered" : ""}`),
-      request,
-      reply,
-    );
+  const done = (finding: PathFinding) => withSteps(finding, request, reply);
+  const answers = answersTo(sent, guest, all.sightings);
+  const codes = answers.flatMap(({ dnsCode }) => dnsCode ?? []);
+  if (!isLost && codes[0] !== undefined && !codes.some(isDnsAnswer)) {
+    const fault = problemOf("path/dns-error", { code: dnsCodeName(codes[0]) });
+    return done(faultFinding(names, what, { ...fault, severity: "warning" }));
+  }
+  if (!isLost && (reply.isDelivered || answers.length > 0))
+    return done(pathFinding(names, "passes", `${what}, answered`));
+  // These packets are answers themselves.
+  if (!isLost && (name.includes(" from port ") || flow.port === 0))
+    return done(pathFinding(names, "passes", what));
+  if (!isLost && flow.protocol === "udp" && !ANSWERED_PORTS.includes(flow.serverPort))
+    return done(untested(names, `${what} left the node; no answer came, and none may be due`));
   const cause = await findCause(flow, seen);
   const finding = cause.isOurs
     ? pathFinding(names, "blocked", `${what}, by the broker's settings: ${cause.why}`)
     : faultFinding(names, what, isLost ? cause : { ...cause, severity: "warning" });
-  return withSteps(finding, request, reply);
+  return done(finding);
 }
 
 /** The flow of a packet that was traced. Under the rate limit, only some are. A packet that a rule dropped comes first. */
