@@ -174,7 +174,7 @@ export function remedyFor({ path, drop }: Blocked): Remedy {
       outbound: ["route", "allow", "in", "on", bridge],
       inbound: ["route", "allow", "out", "on", bridge],
     }[kind];
-    return remedyOf(kind === "inbound" ? "other firewalls/ufw-inbound" : "other firewalls/ufw", { words });
+    return kind === "inbound" ? remedyOf(key, { command: ["ufw", ...words] }) : remedyOf("other firewalls/ufw", { words });
   }
   const isLast =
     place === undefined ||

@@ -5,8 +5,6 @@ import { RELOAD, type Rows } from "./row.ts";
 const CUT_OFF = { severity: "problem", what: "VMs and pods have no network" } as const;
 export const NO_WAY_OUT = "VMs and pods reach no other host";
 const UPLINK = { severity: "problem", what: NO_WAY_OUT } as const;
-const OPENS_ALL =
-  "only if other hosts should open connections to VMs: this opens every port of every VM and pod to them";
 const FAILS = { severity: "problem" } as const;
 const FIREWALLD = "firewall-cmd --permanent";
 const ZONE = `${FIREWALLD} --zone=cocoon-net`;
@@ -32,10 +30,10 @@ export const TRAFFIC_PROBLEMS = {
     run: "{command}",
   },
   "other firewalls/accept-inbound": {
-    advice: `${OPENS_ALL}. Add it where the host's rules are loaded from, and run`,
+    advice:
+      "only if other hosts should open connections to VMs, because this opens every port of every VM and pod to them; add it to the host's lasting rules",
     run: "{command}",
   },
-  "other firewalls/ufw-inbound": { advice: OPENS_ALL, run: "ufw {words}" },
   "other firewalls/rule": {
     advice:
       "narrow or delete that rule; to accept VMs' packets before it would lift the rules after it",

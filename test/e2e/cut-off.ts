@@ -2,7 +2,7 @@
 
 import type { PathFinding } from "#cli/doctor/traffic/path-finding.ts";
 import { mac } from "#test/core/lease-fixtures.ts";
-import { type NetworkNamespace, namespaces } from "#test/kit/namespaces.ts";
+import { type NetworkNamespace, joinByVeth, namespaces } from "#test/kit/namespaces.ts";
 import { ROUTER_IP } from "#test/kit/node.ts";
 import { GATEWAY, type ServingSetting, poolFile, startNode } from "#test/kit/serving-node.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
@@ -10,6 +10,8 @@ import { bindGuest } from "./dhcp-clients.ts";
 import { addPod, addressOf } from "./runtime.ts";
 
 export const TARGET = `${ROUTER_IP}:8080`;
+/** A server and the VMs' DNS server, behind the router. */
+export const [FAR, FAR_DNS] = ["198.51.100.10", "198.51.100.53"];
 export type Guest = {
   name: string;
   ip: string;
@@ -22,11 +24,18 @@ export type Lab = Awaited<ReturnType<typeof startLab>>;
 export async function startLab(setting: ServingSetting = {}) {
   await using undo = new AsyncDisposableStack();
   const node = undo.use(
-    await startNode({ pool: { ...poolFile(), manageIptables: true }, ...setting }),
+    await startNode({ pool: { ...poolFile(), manageIptables: true, dnsServers: [FAR_DNS] }, ...setting }),
   );
   const listen =
     "net.createServer((s) => s.on('error', () => {})).listen(8080, () => console.log('up'))";
   const server = node.uplink.spawn([process.execPath, "-e", listen]);
+  const { far } = undo.use(await namespaces("far"));
+  await joinByVeth({ namespace: node.uplink, link: "wan" }, { namespace: far, link: "eth0" });
+  await node.uplink.exec(["sh", "-ec", "ip address add 198.51.100.1/24 dev wan; sysctl -qw net.ipv4.ip_forward=1"]);
+  const addresses = `for ip in ${FAR} ${FAR_DNS}; do ip address add $ip/24 dev eth0; done`;
+  await far.exec(["sh", "-ec", `${addresses}; ip route add default via 198.51.100.1`]);
+  const farServer = far.spawn([process.execPath, "-e", listen]);
+  const dns = far.spawn(["dnsmasq", "-d", "-C", "/dev/null", "--no-resolv", "--local=/invalid/"]);
   await node.cocoonNet("vm", "set", "db", "--mac", mac(1));
   const plugged = await node.plugGuest("db", mac(1));
   const client = undo.use(await bindGuest("udhcpc", plugged, node.folder));
@@ -40,15 +49,19 @@ export async function startLab(setting: ServingSetting = {}) {
     mac: result.interfaces.find(({ sandbox }) => sandbox)?.mac ?? "",
     port: result.interfaces.find(({ name }) => name.startsWith("veth"))?.name ?? "",
   };
-  await waitFor(() => server.stdout().includes("up"), { what: "the server" });
+  await waitFor(
+    () => [server, farServer].every((one) => one.stdout().includes("up")) && dns.stderr().includes("started"),
+    { what: "the servers" },
+  );
   const kept = undo.move();
   return {
     node,
+    far,
     vm,
     pod,
-    /** Runs a script on the node, with the guest's facts as variables. */
-    sh: (script: string, { ip, mac: MAC, port }: Guest = vm) =>
-      node.namespace.exec([
+    /** Runs a script on the node or in `where`, with the guest's facts as variables. */
+    sh: (script: string, { ip, mac: MAC, port }: Guest = vm, where = node.namespace) =>
+      where.exec([
         "sh",
         "-ec",
         `IP=${ip} MAC=${MAC} PORT=${port} GW=${GATEWAY} ROUTER=${ROUTER_IP}; ${script}`,

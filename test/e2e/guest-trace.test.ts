@@ -4,9 +4,9 @@ import { beforeAll, expect, test } from "vitest";
 import { mac } from "#test/core/lease-fixtures.ts";
 import { ROUTER_IP } from "#test/kit/node.ts";
 import { followRemedy } from "#test/kit/remedies.ts";
-import { runVm } from "#test/kit/running-vm.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
 import { type Lab, TARGET, startLab } from "./cut-off.ts";
+import { startTapGuest } from "./tap-guest.ts";
 
 let lab: Lab;
 beforeAll(async () => {
@@ -22,30 +22,32 @@ const state = async () => ({
   ),
 });
 
-test("a VM on a tap passes, nothing leaves the node without --to, and nothing stays", async () => {
+test("a VM on a tap passes, only DNS leaves the node without --to, and nothing stays", async () => {
   const { node } = lab;
-  using vm = await runVm(node, mac(2));
+  await using vm = await startTapGuest(node, "box", mac(2));
   const before = await state();
   await node.uplink.exec([
     "nft",
-    `table netdev t { chain c { type filter hook ingress device router0 priority 0; meta protocol ip counter; }; }`,
+    `table netdev t { chain c { type filter hook ingress device router0 priority 0; udp dport 53 accept; meta protocol ip counter; }; }`,
   ]);
   const { code, rows } = await lab.trace(vm.ip);
   expect(await node.uplink.exec(["nft", "list", "ruleset"])).toContain("counter packets 0 ");
   expect(rows.map(({ check, result }) => `${check} ${result}`.replace(vm.ip, "vm"))).toEqual([
     ...Array.from({ length: 3 }, () => "vm to gateway passes"),
     "node to vm passes",
+    "vm to gateway passes",
     "vm to outside passes",
     "outside to vm passes",
+    "vm to dns passes",
   ]);
   expect(code).toBe(0);
   const { stdout } = await node.tryCocoonNet("doctor", "--traffic", mac(2), "--to", TARGET);
   expect(stdout).toMatch(
-    /request: in tap\d+ > .* > ip forward \(.*filter\) > ip postrouting \(nat\) > out eth0\n +reply: in eth0 > .* > out tap\d+\n/,
+    /request: in tap-box > .* > ip forward \(.*filter\) > ip postrouting \(nat\) > out eth0\n +reply: in eth0 > .* > out tap-box\n/,
   );
   expect(await state()).toEqual(before);
   expect((await node.status()).problems).toEqual([]);
-  expect(await vm.reaches(ROUTER_IP)).toBe(true);
+  expect(await lab.reaches(vm)).toBe(true);
 });
 
 test("without --to, rules for forwarded packets are found in both directions, and no step after the drop is claimed", async () => {

@@ -7,7 +7,7 @@ import { COCOON_NET } from "#test/kit/broker-process.ts";
 import { ROUTER_IP } from "#test/kit/node.ts";
 import { followRemedy } from "#test/kit/remedies.ts";
 import { GATEWAY } from "#test/kit/serving-node.ts";
-import { type Lab, startLab } from "./cut-off.ts";
+import { FAR_DNS, type Lab, startLab } from "./cut-off.ts";
 
 const from = "doctor --no-cloud";
 let lab: Lab;
@@ -18,7 +18,7 @@ beforeAll(async () => {
     env,
     async prepare(node) {
       config = node.env["COCOON_NET_CONFIG"] = `${node.folder}/config.yaml`;
-      await writeFile(config, `dns: [${GATEWAY}]`);
+      await writeFile(config, `dns: [${FAR_DNS}]`);
     },
   });
   return () => lab[Symbol.asyncDispose]();
@@ -96,7 +96,7 @@ test("DNS servers that VMs cannot use are named, and one that works is not", asy
   expect(await detailsOf("guest dns")).toEqual([expect.stringContaining("--dport 53 -j DROP")]);
   await lab.sh("iptables -D FORWARD -p udp --dport 53 -j DROP");
   // status warns while dns differs from pool.json.
-  await writeFile(config, `dns: [${GATEWAY}]`);
+  await writeFile(config, `dns: [${FAR_DNS}]`);
   process.kill(node.broker.pid(), "SIGHUP");
 });
 
