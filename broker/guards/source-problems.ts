@@ -59,6 +59,8 @@ export function sourceProblem(
   if (twin !== undefined) return refused("not leased to it");
   const network = sourceFault(site, singlePrefix(ip));
   if (network !== undefined) return refused(`not leased to it, and lies in ${network}`);
+  // The node routes a source through the VM's own address.
+  if (!isOfCni && leases.of(mac).length === 0) return refused("not an address of this node");
   const sources = [...(record?.sources ?? []), `${ip}/32`].join(",");
   return problemOf("dropped frames/routed", { ...facts, sources });
 }

@@ -25,7 +25,8 @@ interface Series {
   readonly reportedUntil: Millis;
 }
 
-export function createContests(now: () => Millis): Contests {
+/** Repairs within `burst` of a counted one belong to the same change. */
+export function createContests(now: () => Millis, burst: Millis = 0): Contests {
   const items = new BoundedMap<string, Series>(ITEM_LIMIT);
   const isContested = (item: string): boolean => now() < (items.get(item)?.reportedUntil ?? 0);
   return {
@@ -33,6 +34,7 @@ export function createContests(now: () => Millis): Contests {
     repaired(item) {
       const [before, wasContested] = [items.get(item), isContested(item)];
       const pause = now() - (before?.last ?? -Infinity);
+      if (pause < burst) return false;
       const repairs = pause > LONGEST_PAUSE ? 1 : (before?.repairs ?? 0) + 1;
       const reportedUntil = repairs < REPAIRS ? 0 : now() + Math.max(SHORTEST_REPORT, 2 * pause);
       items.set(item, { repairs, last: now(), reportedUntil });

@@ -1,7 +1,7 @@
-// Finds out by ICMP whether the network delivers the blocks that are not routed straight to their node.
+// Finds out by ICMP whether the network delivers other nodes' blocks.
 
-import type { Ip } from "#core/address/address.ts";
-import { type Prefix, containsIp, formatPrefix } from "#core/address/prefix.ts";
+import { type Ip, ipFromNumber } from "#core/address/address.ts";
+import { type Prefix, containsIp, formatPrefix, prefixLast } from "#core/address/prefix.ts";
 import type { IndirectBlock } from "#core/cluster/peer-routes.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 
@@ -139,6 +139,7 @@ async function probe(
 ): Promise<Probed> {
   const [control] = await send([{ to: target.address, ttl: DEFAULT_TTL }]);
   if (control?.isReply !== true) return { target, own, outcome: "silent" };
+  if (target.isOnLink === true) return { target, own, outcome: await probeLink(send, target, own) };
   const hops = ((256 - control.ttl) % DEFAULT_TTL) + 1;
   const isDelivered = async (from?: Ip): Promise<boolean> => {
     const answers = await send([hops, DEFAULT_TTL].map((ttl) => ({ from, to: target.probe, ttl })));
@@ -150,4 +151,23 @@ async function probe(
     own,
     outcome: own === undefined || (await isDelivered(own.gateway)) ? "works" : "no-return",
   };
+}
+
+/** A link with a source check carries only the nodes' own addresses. A node whose broker has not started yet is no finding. */
+async function probeLink(
+  send: SendEchoes,
+  { probe: to, block }: IndirectBlock,
+  own: OwnBlock | undefined,
+): Promise<Outcome> {
+  const [answer] = await send([{ to, ttl: 1 }]);
+  if (answer === undefined) return "lost";
+  if (!answer.isReply) return "silent";
+  if (own === undefined) return "works";
+  // A node may admit pings only from other nodes. It still reports a TTL that runs out.
+  const guest = ipFromNumber(4, prefixLast(block) - 1n);
+  for (const next of [to, guest]) {
+    const [back] = await send([{ from: own.gateway, to: next, ttl: 1 }]);
+    if (back !== undefined) return "works";
+  }
+  return "no-return";
 }

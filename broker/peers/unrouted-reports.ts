@@ -38,7 +38,9 @@ export function probeReports(findings: readonly Probed[]): readonly Report[] {
   const isForeign = ({ target, outcome }: Probed): boolean =>
     target.isDiverted && outcome !== "no-return";
   const diverted = findings.filter(isForeign).map(({ target }) => target);
-  const failed = findings.filter((one) => !isForeign(one) && one.outcome !== "silent");
+  const lost = findings.filter((one) => !isForeign(one) && one.outcome !== "silent");
+  const failed = lost.filter(({ target }) => target.isOnLink !== true);
+  const onLink = new Set(lost.flatMap(({ target }) => (target.isOnLink === true ? target.node : [])));
   const via = (block: Prefix, address: string): string => `${formatPrefix(block)} via ${address}`;
   const routes = new Set([
     ...failed.flatMap(({ target, outcome }) =>
@@ -50,6 +52,7 @@ export function probeReports(findings: readonly Probed[]): readonly Report[] {
   ]);
   const nodes = listFirst([...new Set(failed.map(({ target }) => target.node))], MAX_NAMED);
   return [
+    ...(onLink.size === 0 ? [] : [problemOf("peer-routes/link", { nodes: listFirst([...onLink], MAX_NAMED) })]),
     ...(routes.size === 0
       ? []
       : [problemOf("peer-routes/router", { nodes, routes: listFirst([...routes], MAX_ROUTES) })]),

@@ -25,6 +25,9 @@ const SHARE = 10;
 /** The plugins that follow ours in a conflist have written their rules this long after the ADD. */
 const CHAIN_TIME = 10 * SECOND;
 
+/** One reload of firewalld empties the iptables tables several times within this time. */
+const RELOAD_TIME = 5 * SECOND;
+
 export interface NodeKeeperOptions {
   /** Asked before each check: the names of network cards may change. */
   readonly network: () => Promise<NodeNetwork>;
@@ -52,7 +55,7 @@ export interface NodeKeeper extends Keeper {
 
 export function createNodeKeeper(options: NodeKeeperOptions): NodeKeeper {
   const { network, ports, trouble, recovered } = options;
-  const contests = createContests(options.now);
+  const contests = createContests(options.now, RELOAD_TIME);
   let hasDrifted = (): boolean => false;
   let backend: string | undefined;
   let ipv6Backend: string | undefined;

@@ -5,6 +5,7 @@ import { findingOfProblem } from "#cli/doctor/broker-checks.ts";
 import { configProblem, forThisHost } from "#cli/problem-text.ts";
 import type { Config } from "#config/load.ts";
 import type { OtherNodes } from "#cli/doctor/traffic/other-nodes.ts";
+import type { PathFinding } from "#cli/doctor/traffic/path-finding.ts";
 import type { Context } from "#cli/context.ts";
 import { EXIT_OK, EXIT_PROBLEMS } from "#cli/exit-codes.ts";
 import { findingsInWords, summaryOf } from "#cli/doctor/findings-text.ts";
@@ -32,7 +33,7 @@ export function doctorCommand(context: Context): Command {
       ),
     )
     .addOption(
-      new Option("--cluster", "with --traffic, also ping the other nodes' gateways").implies({
+      new Option("--cluster", "with --traffic, also ping the other nodes' gateways; beside flannel, test the link without its overlay").implies({
         traffic: true,
       }),
     )
@@ -72,12 +73,22 @@ export function doctorCommand(context: Context): Command {
 }
 
 async function readOthers(context: Context, config: Config): Promise<OtherNodes> {
-  const { otherNodes } = await import("#cli/doctor/traffic/other-nodes.ts");
+  const { listedNodes, otherNodes } = await import("#cli/doctor/traffic/other-nodes.ts");
+  const { knownPeers } = await import("#broker/offline/known-peers.ts");
+  const peers = config.store === undefined ? await knownPeers(config.stateDir) : undefined;
+  if (peers !== undefined) return listedNodes(peers);
   const { readPoolFile } = await import("#state/pool-file.ts");
   const { nodeName } = (await readPoolFile(config.poolFile)) ?? config;
   const central = await context.store(config);
   await using _store = central.store;
   return await otherNodes(central, nodeName);
+}
+
+/** Undefined unless an overlay carries the pods' packets between this node and others. */
+async function testOverlay(): Promise<readonly PathFinding[] | undefined> {
+  const { checkOverlayLink, overlayPeers } = await import("#cli/doctor/traffic/overlay-link.ts");
+  const peers = await overlayPeers();
+  return peers.length === 0 ? undefined : checkOverlayLink(peers);
 }
 
 async function testTraffic(
@@ -96,13 +107,15 @@ async function testTraffic(
   if (seconds !== undefined && !(seconds > 0 && seconds <= MAX_WATCH_SECONDS))
     throw refuse(`--watch ${watch}: give a number of seconds up to ${MAX_WATCH_SECONDS}`);
   const subject = text === undefined ? undefined : subjectOf(text);
-  const others = cluster === true ? await readOthers(context, config) : undefined;
+  const overlay = cluster === true && config.store === undefined ? await testOverlay() : undefined;
+  const others = cluster === true && overlay === undefined ? await readOthers(context, config) : undefined;
   // The test takes seconds. A signal waits for its end, so that the probes release their addresses.
   const signal = context.interrupted();
   const client = context.client(config);
   const findings = await context.terminal.progress(
     watch === undefined ? "sending packets" : "watching packets",
     async () => {
+      if (overlay !== undefined) return overlay;
       if (subject === undefined) {
         const { checkTraffic } = await import("#cli/doctor/traffic/check-traffic.ts");
         return checkTraffic(config, client, to, others);

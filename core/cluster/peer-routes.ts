@@ -85,7 +85,7 @@ export interface Unrouted extends Pick<Peer, "node" | "address"> {
   readonly reason: UnroutedReason;
 }
 
-/** A block whose packets go to a router first, so that only a probe shows whether they arrive. */
+/** A block of another node. A router or a link may drop its packets, and only a probe shows that. */
 export interface IndirectBlock {
   readonly node: string;
   readonly address: Ip;
@@ -96,6 +96,8 @@ export interface IndirectBlock {
   readonly probe: Ip;
   /** Another owner's route leads elsewhere than to the node. */
   readonly isDiverted: boolean;
+  /** The route leads straight to the node. */
+  readonly isOnLink?: boolean;
   /** The addresses that have moved to the node. */
   readonly moved: readonly Ip[];
 }
@@ -151,7 +153,9 @@ export function planPeerRoutes(
     const via = foreign.has(text) ? foreign.get(text) : path.via;
     nics.add(path.nic);
     if (via !== undefined && !foreign.has(text)) wanted.set(text, { block, via, link: path.link });
-    if (block.family === 4 && (near === undefined || via !== address))
+    const isDirect = near !== undefined && via === address;
+    // A moved address is a VM, which need not answer.
+    if (block.family === 4 && !(isDirect && isSingle(block)))
       indirect.push({
         node,
         address,
@@ -159,6 +163,7 @@ export function planPeerRoutes(
         source: path.source,
         probe: probeIn(block, local),
         isDiverted: via !== path.via,
+        isOnLink: isDirect,
         moved: movedTo.get(node) ?? [],
       });
   }

@@ -185,6 +185,13 @@ export const HOST_PROBLEMS = {
     advice:
       "add these routes to the network: {routes}; if the nodes share another link, set --primary-nic on each (docs/routed-networks.md)",
   },
+  "peer-routes/link": {
+    severity: "problem",
+    what: "VMs and pods cannot reach those on {nodes}",
+    why: "the nodes answer each other on their link, but packets with guests' addresses get no answer",
+    advice:
+      "turn off the source and destination check or the port security of each node's NIC; otherwise look for a firewall or a missing route on {nodes}",
+  },
   "peer-routes/virtual-address": {
     what: "Other nodes may route through {address}, which can move to another machine",
     why: "this Node's InternalIP is a virtual address, and only nodes that can ping it on the same link find its own address",

@@ -294,7 +294,18 @@ export const TRAFFIC_PROBLEMS = {
   "path/peer-silent": {
     ...FAILS,
     why: "the packet was routed to {node} ({address}), and no reply came",
-    advice: "run doctor on {node}: it checks the route back and the firewall",
+    advice:
+      "run doctor on {node}: it checks the route back and the firewall. If it finds nothing, the link drops guests' addresses, as a cloud's source check does",
+  },
+  "path/needs-overlay": {
+    ...FAILS,
+    why: "{address} answers, but the network does not carry the addresses of {block}",
+    advice:
+      "keep the overlay until this passes: turn off the source and destination check or the port security of both nodes; behind a router, route {block} via {address}",
+  },
+  "path/node-silent": {
+    why: "{address} itself answers no ping, so its silence shows nothing",
+    advice: "let the nodes ping each other, and run the test again",
   },
   "path/peer-elsewhere": {
     ...FAILS,

@@ -136,8 +136,11 @@ it("reports an opponent while it acts, and no longer", async () => {
   await keeper.apply();
   void keeper.run(stop.signal);
   for (let count = 1; count <= 6; count++) {
-    settings.set(FORWARD, "0");
-    await vi.advanceTimersByTimeAsync(2_000);
+    // One reload of firewalld undoes an item several times.
+    for (const pause of [2_000, 2_000, 4_000]) {
+      settings.set(FORWARD, "0");
+      await vi.advanceTimersByTimeAsync(pause);
+    }
     expect(health.warnings().join().includes("keeps changing sysctl net.ipv4.ip_forward")).toBe(
       count >= 3,
     );

@@ -4,6 +4,8 @@ import { expect, test } from "vitest";
 import { type Ip, ip } from "#core/address/address.ts";
 import { containsIp, parsePrefix } from "#core/address/prefix.ts";
 import { type Echo, createRouteProbes } from "#broker/peers/route-probes.ts";
+import { probeReports } from "#broker/peers/unrouted-reports.ts";
+import { problemOf } from "#core/problems/table.ts";
 
 const own = { block: parsePrefix("10.99.0.0/24")!, gateway: ip("10.99.0.1") };
 
@@ -81,4 +83,24 @@ test("with 1,000 peers a round stays small, and the findings still come and go a
   expect(state.packets).toBeLessThanOrEqual(51 * 20);
   state.routed = (node) => node !== "n999";
   expect(await after(260)).toEqual(["n999 lost"]);
+});
+
+test.each<[string, (echo: Echo) => "reply" | "ttl" | undefined, string[]]>([
+  ["an open link", () => "reply", []],
+  ["a link that drops other destinations", () => undefined, ["peer-routes/link"]],
+  ["a link that drops other sources", ({ from }) => (from ? undefined : "reply"), ["peer-routes/link"]],
+  ["a node without a broker", ({ from }) => (from ? undefined : "ttl"), []],
+  ["a node that admits only nodes' pings", ({ from, to }) => (!from ? "reply" : to.endsWith(".1") ? undefined : "ttl"), []],
+])("on one link: %s", async (_, answer, keys) => {
+  const address = ip("192.0.2.12");
+  const probes = createRouteProbes(async (echoes) =>
+    echoes.map((echo) => {
+      const kind = echo.to === address ? "reply" : answer(echo);
+      return kind && { isReply: kind === "reply", from: address, ttl: 64 };
+    }),
+  );
+  const block = { block: parsePrefix("10.0.2.0/24")!, probe: ip("10.0.2.1"), moved: [] };
+  probes.set([{ ...block, node: "b", address, source: undefined, isDiverted: false, isOnLink: true }], [own]);
+  for (const _round of [1, 2]) await probes.round();
+  expect(probeReports(probes.findings())).toEqual(keys.map(() => problemOf("peer-routes/link", { nodes: "b" })));
 });

@@ -4,6 +4,7 @@ import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
+import type { Finding } from "#core/problems/finding.ts";
 import { makeDaemonImage } from "#packaging/daemon-image.ts";
 import { packageVersion } from "#packaging/package.ts";
 import { layOutFolder } from "#packaging/tree.ts";
@@ -81,6 +82,17 @@ test("a node with nothing installed serves containers, which keep their addresse
     expect(await sh("iptables-save")).toContain(`-s ${world.subnet} ! -o cni0 -j MASQUERADE`);
     expect(await sh("nft list tables bridge")).toContain("cocoon");
     expect(await readFile(at("broker.log"), "utf8")).not.toMatch(/"level":"(warn|error)/);
+
+    // The image has the programs that the diagnosis runs.
+    const diagnose = async (words: string) =>
+      JSON.parse(await sh(`ctr task exec --exec-id doctor broker cocoon-net doctor ${words} -o json || true`));
+    const faults = async (words: string) => (await diagnose(words)).filter(({ state }: Finding) => state !== "ok");
+    expect(await faults(`--traffic ${ip}`)).toEqual([]);
+    expect(await faults("--traffic")).toEqual([]);
+    await sh(`iptables -I FORWARD -s ${ip} -j DROP`);
+    expect(await faults(`--traffic ${ip}`)).toMatchObject([{ to: "outside", inferred: false }]);
+    await sh(`iptables -D FORWARD -s ${ip} -j DROP`);
+    expect(await diagnose("--no-cloud")).toContainEqual(expect.objectContaining({ check: "uplink" }));
 
     await kill();
     await start();

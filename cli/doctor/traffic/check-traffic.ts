@@ -56,7 +56,7 @@ export async function checkTraffic(
     bridge,
     serving,
     notServing,
-    pool: { free },
+    pool: { free, available = 0, size },
   } = await client.status();
   if (!serving)
     throw new BrokerError("not-ready", `no probe can be attached: ${notServing}`, {
@@ -84,7 +84,8 @@ export async function checkTraffic(
   const probes = await attachProbes(
     config,
     { bridge, mtu, gateways, hasIpv6, isLeased },
-    free,
+    // On a pool that has wrapped, no address is free. The broker keeps the last tenth for guests.
+    Math.max(free, available - Math.ceil(size / 10)),
     attached,
   );
   const resolve = (name: PathName): Path | PathFinding => {
