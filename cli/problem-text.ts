@@ -8,9 +8,10 @@ import { problemOf } from "#core/problems/table.ts";
 import { rewriteCommands } from "#core/problems/row.ts";
 import { withKubectlHints } from "#core/daemon-set-hints.ts";
 import type { Terminal } from "./terminal.ts";
-import { oneLine } from "./text-table.ts";
+import { wrap, wrapRemedy } from "./wrap-text.ts";
 
 const SHOWN = 12;
+const INDENT = "problem: ".length;
 
 /** One cause is one entry: a full disk stands for every write that it has failed. */
 function byCause(problems: readonly Problem[]): readonly Problem[] {
@@ -43,8 +44,8 @@ export function problemsText(all: readonly Problem[], terminal: Terminal, wide: 
   const problems = wide ? all : withOnePoolFileEntry(byCause(all));
   const shown = wide ? problems : problems.slice(0, SHOWN);
   const entries = shown.map(
-    ({ severity, what, why, next }) =>
-      `${terminal.colour(severity === "problem" ? "red" : "yellow", severity)}: ${oneLine(what)}\n    why: ${oneLine(why)}\n   next: ${oneLine(next)}\n`,
+    ({ severity, what, why, ...remedy }) =>
+      `${terminal.colour(severity === "problem" ? "red" : "yellow", severity)}: ${wrap(what, INDENT, terminal)}\n    why: ${wrap(why, INDENT, terminal)}\n   next: ${wrapRemedy(remedy, INDENT, terminal)}\n`,
   );
   const more = problems.length - shown.length;
   return `${entries.join("")}${more > 0 ? `and ${more} more: use --output wide\n` : ""}`;

@@ -26,6 +26,7 @@ export type Tone = "green" | "yellow" | "red" | "bold";
 
 /** How long a command may be silent before it says what it waits for. */
 const PATIENCE_MS = 1_000;
+const CLEAR_LINE = "\r\u001b[K";
 
 export interface Stream {
   readonly isTTY?: boolean;
@@ -56,9 +57,16 @@ export function createTerminal(
   stdin?: NodeJS.ReadStream,
 ): Terminal {
   const coloured = stdout.isTTY === true && !colourUnwanted;
+  let hasProgress = false;
+  /** Replaces the line of progress. An empty text removes it. */
+  function showProgress(text: string): void {
+    const line = escapeControls(text).slice(0, (stderr.columns || 80) - 1);
+    if (hasProgress || line !== "") stderr.write(`${CLEAR_LINE}${line}`);
+    hasProgress = line !== "";
+  }
   return {
-    out: (text) => write(stdout, text),
-    err: (text) => write(stderr, text),
+    out: (text) => (showProgress(""), write(stdout, text)),
+    err: (text) => (showProgress(""), write(stderr, text)),
     screen:
       stdout.isTTY === true
         ? {
@@ -70,6 +78,7 @@ export function createTerminal(
     colour: (tone, text) => (coloured ? styleText(tone, text, { validateStream: false }) : text),
     async ask(question) {
       if (stdin?.isTTY !== true || stderr.isTTY !== true) return undefined;
+      showProgress("");
       write(stderr, question);
       const lines = createInterface({ input: stdin });
       try {
@@ -83,12 +92,13 @@ export function createTerminal(
     async progress(what, work) {
       if (stderr.isTTY !== true) return work();
       const began = Date.now();
-      const tell = () => stderr.write(`${what}, ${Math.round((Date.now() - began) / 1_000)} s\n`);
+      const tell = () => showProgress(`${what}, ${Math.round((Date.now() - began) / 1_000)} s`);
       const timer = setInterval(tell, PATIENCE_MS);
       try {
         return await work();
       } finally {
         clearInterval(timer);
+        showProgress("");
       }
     },
   };

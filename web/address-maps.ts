@@ -5,7 +5,7 @@ import { meaningsOf, parseIp, parseMac, withoutLength } from "#core/address/addr
 import { formatPrefix, prefixLast, prefixSize } from "#core/address/prefix.ts";
 import type { Range } from "#core/address/range.ts";
 import { poolSize } from "#core/space/pool.ts";
-import { type Addresses, CELLS, type Holder, type Kind, type Query, ipv4Number } from "./view.ts";
+import { type Addresses, CELLS, type Holder, type Kind, type Query, ipv4Number, shownKind } from "./view.ts";
 
 /** The map of a larger block shows this many addresses. The table still finds all. */
 const MAX_CELLS = 131_072;
@@ -38,11 +38,11 @@ export async function mapAddresses(
     const value = ipv4Number(holder.ip) || Number.MAX_SAFE_INTEGER;
     const isMatch = matches(holder);
     const block = blocks.find(({ first, cells }) => value >= first && value < first + cells.length);
-    const cell =
-      isMatch && query.find !== "" ? CELLS[holder.kind].toUpperCase() : CELLS[holder.kind];
+    const shown = shownKind(holder);
+    const cell = isMatch && query.find !== "" ? CELLS[shown].toUpperCase() : CELLS[shown];
     if (block?.cells[value - block.first] === CELLS.free.charCodeAt(0)) free--;
     if (block !== undefined) block.cells[value - block.first] = cell.charCodeAt(0);
-    counts[holder.kind] = (counts[holder.kind] ?? 0) + 1;
+    for (const kind of new Set([holder.kind, shown])) counts[kind] = (counts[kind] ?? 0) + 1;
     if (holder.ip === query.ip) selected = holder;
     if (isMatch) {
       total++;

@@ -4,6 +4,9 @@
 export const CELLS = {
   pod: "p",
   vm: "v",
+  /** A pod or VM that a problem names, and a VM that does not run. */
+  broken: "b",
+  stopped: "s",
   unknown: "u",
   reserved: "r",
   cooling: "c",
@@ -41,6 +44,8 @@ export interface Holder {
   readonly place?: string | undefined;
   /** Running, off or gone. */
   readonly vmState?: string | undefined;
+  /** What is wrong with the holder. */
+  readonly problem?: string | undefined;
   readonly since?: number | undefined;
   readonly ended?: number | undefined;
 }
@@ -50,6 +55,8 @@ export interface PageProblem {
   readonly what: string;
   readonly why: string;
   readonly next: string;
+  /** The pod or VM that the problem is about, if it has an address. */
+  readonly holder?: Pick<Holder, "ip" | "name"> | undefined;
 }
 
 export interface BlockMap {
@@ -111,6 +118,12 @@ export interface View {
     /** Of the open pool. */
     readonly claims?: Listing<ClaimRow> | undefined;
   };
+}
+
+/** The holder's state where it is not well, and otherwise its kind. */
+export function shownKind({ kind, problem, vmState = "running" }: Holder): Kind {
+  if (problem !== undefined) return "broken";
+  return vmState === "running" ? kind : "stopped";
 }
 
 /** NaN for an IPv6 address. */

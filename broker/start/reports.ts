@@ -7,6 +7,7 @@ import { poolView } from "#broker/api/views.ts";
 import { howToEnlarge } from "#broker/addresses/new-block.ts";
 import { identityOf } from "#broker/setup/node-pool.ts";
 import type { Observed } from "#broker/telemetry/metrics.ts";
+import { withHolders } from "#broker/telemetry/problem-holders.ts";
 import { type ProblemSources, listProblems } from "#broker/telemetry/problems.ts";
 import { unacceptedOffers, watchRefusals } from "#broker/telemetry/refusals.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
@@ -36,7 +37,7 @@ export function problemsOf(
     () => clock.now(),
     (mac) => ledger.heldByGuest(mac).length > 0,
   );
-  return async () =>
+  const list = async () =>
     listProblems({
       changed: await served.differences(),
       health,
@@ -53,6 +54,7 @@ export function problemsOf(
       disk: await diskOf(node.config.stateDir),
       now: clock.now() + clock.ahead(),
     });
+  return async () => withHolders(await list(), ledger, node.services.guards.portOf);
 }
 
 /** A disk that fails is reported by the ledger. */

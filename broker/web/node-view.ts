@@ -15,7 +15,7 @@ import { type PortOf, type StateOf, nameOf, poolView, withTwin } from "#broker/a
 import type { History } from "#broker/history/history.ts";
 import { mapAddresses } from "#web/address-maps.ts";
 import { sharedResults } from "#web/shared-results.ts";
-import type { Addresses, Holder, Kind, Query, View } from "#web/view.ts";
+import type { Addresses, Holder, Kind, PageProblem, Query, View } from "#web/view.ts";
 
 /** A result that is costly and has not changed is computed again after this time. */
 const LIFETIME_MS = 10_000;
@@ -49,11 +49,11 @@ export function nodeView(source: NodeSource): (query: Query) => Promise<View> {
   let commits = 0;
   source.onCommit(() => commits++);
 
-  async function mapOf(query: Query): Promise<Mapped> {
+  async function mapOf(query: Query, troubled: ReadonlyMap<string, string>): Promise<Mapped> {
     const { at } = query;
     const ranges = pool.sets.flat();
     if (at === undefined)
-      return { addresses: await mapAddresses(ranges, holdersOf(source), query), notes: [] };
+      return { addresses: await mapAddresses(ranges, holdersOf(source, troubled), query), notes: [] };
     const {
       holdings,
       truncated,
@@ -84,8 +84,10 @@ export function nodeView(source: NodeSource): (query: Query) => Promise<View> {
     const sought = parseIp(withoutLength(asked.find));
     const query = twins && sought ? { ...asked, find: leaseAddress(twins, sought) } : asked;
     const { size, leased, free, available } = poolView(ledger, pool);
-    const mapped = await maps(JSON.stringify([query.at ?? commits, size, query]), () =>
-      mapOf(query),
+    const problems = withHolder(await source.problems(), source);
+    const troubled = new Map(problems.toReversed().flatMap(({ holder, what }) => (holder ? [[holder.ip, what] as const] : [])));
+    const mapped = await maps(JSON.stringify([query.at ?? [commits, ...troubled], size, query]), () =>
+      mapOf(query, troubled),
     );
     const subject = query.ip || query.find;
     const ip = parseIp(subject);
@@ -99,7 +101,7 @@ export function nodeView(source: NodeSource): (query: Query) => Promise<View> {
       now: clock.now() + clock.ahead(),
       summary: `${leased} of ${size} addresses leased, ${free} free, ${available} available; ${forecast.text}.`,
       enlarge: forecast.fullAt === undefined ? undefined : source.enlarge(),
-      problems: await source.problems(),
+      problems,
       earlier: await pastLeases(subject && JSON.stringify([subject, present]), () =>
         earlierOf(subject),
       ),
@@ -113,7 +115,24 @@ const withTwins = (twins: Twins | undefined, addresses: Addresses): Addresses =>
   selected: addresses.selected && withTwin(twins, addresses.selected),
 });
 
-function* holdersOf({ ledger, pool, clock, portOf, stateOf }: NodeSource): Iterable<Holder> {
+/** A problem's port finds its holder first, because a VM may send with another VM's MAC or address. */
+function withHolder(problems: readonly Problem[], { ledger, portOf }: NodeSource): readonly PageProblem[] {
+  if (problems.every(({ port, mac, ip }) => (port ?? mac ?? ip) === undefined)) return problems;
+  const ports = new Set(problems.map(({ port }) => port));
+  const byPort = new Map<string | undefined, Lease>();
+  for (const lease of ledger.leases()) {
+    const port = lease.state === "leased" ? lease.mac && portOf(lease.mac) : undefined;
+    if (port !== undefined && ports.has(port)) byPort.set(port, lease);
+  }
+  return problems.map((problem) => {
+    const ip = problem.mac === undefined ? parseIp(problem.ip ?? "") : undefined;
+    const lease = byPort.get(problem.port) ?? (ip && ledger.lease(ip));
+    if (lease?.state !== "leased") return problem;
+    return { ...problem, holder: { ip: lease.ip, name: nameOf(lease) ?? lease.ip } };
+  });
+}
+
+function* holdersOf({ ledger, pool, clock, portOf, stateOf }: NodeSource, troubled: ReadonlyMap<string, string>): Iterable<Holder> {
   const ahead = clock.ahead();
   // A copy, because the ledger changes while the map is built.
   for (const lease of Array.from(ledger.leases())) {
@@ -131,6 +150,7 @@ function* holdersOf({ ledger, pool, clock, portOf, stateOf }: NodeSource): Itera
       mac,
       place,
       vmState: stateOf?.(lease),
+      problem: troubled.get(ip),
       since: lease.since + ahead,
     };
   }

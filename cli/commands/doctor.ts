@@ -12,6 +12,7 @@ import { findingsInWords, summaryOf } from "#cli/doctor/findings-text.ts";
 import { pathsInWords, verdictOf } from "#cli/doctor/paths-text.ts";
 import { outputOption, showAnswer } from "#cli/output.ts";
 import { addSettings } from "#cli/setting-options.ts";
+import { wrap } from "#cli/wrap-text.ts";
 import { BrokerError } from "#core/errors.ts";
 import { subjectOf, withoutTwin } from "./why.ts";
 import type { Finding } from "#core/problems/finding.ts";
@@ -127,7 +128,7 @@ async function testTraffic(
   );
   signal.throwIfAborted();
   const verdict = verdictOf(findings, text, [to, watch, cluster].every((one) => one === undefined));
-  await showAnswer(context, command, findings, (wide) => `${pathsInWords(findings, wide)}\n${verdict}`);
+  await showAnswer(context, command, findings, (wide) => `${pathsInWords(findings, wide, context.terminal)}\n${wrap(verdict, 0, context.terminal)}\n`);
   context.exit(exitCodeOf(findings));
 }
 

@@ -199,7 +199,7 @@ async function show(
   // A problem may name only the MAC or the port of a VM that was asked for by its name.
   const aliases = [
     ...meaningsOf(subject),
-    ...current.flatMap(({ ip, ipv6 }) => (ipv6 === undefined ? [] : [ip, ipv6])),
+    ...current.flatMap(({ ip, ipv6 }) => [ip, ipv6]),
     ...(address === undefined ? [holdings.at(-1)?.mac] : []),
     ...present.flatMap(({ mac, port }) => [mac, port]),
   ];

@@ -1,7 +1,7 @@
 // Findings for people: a line for each, what they notice of it and what to do below.
 
 import type { Terminal, Tone } from "#cli/terminal.ts";
-import { oneLine } from "#cli/text-table.ts";
+import { wrap, wrapRemedy } from "#cli/wrap-text.ts";
 import type { Finding } from "#core/problems/finding.ts";
 
 const tones: Readonly<Record<Finding["state"], Tone>> = {
@@ -26,11 +26,14 @@ export function summaryOf(findings: readonly Finding[], terminal: Terminal): str
 }
 
 function line(
-  { check, state, detail, symptom, remedy, skipped }: Finding,
+  { check, state, detail, symptom, remedy, commands, skipped }: Finding,
   terminal: Terminal,
 ): string {
   const mark = skipped ? "skipped" : terminal.colour(tones[state], state.padEnd(7));
-  const more = (name: string, text: string) =>
-    text === "" ? "" : `         ${name}: ${oneLine(text)}\n`;
-  return `${mark}  ${check}: ${oneLine(detail)}\n${more("symptom", symptom ?? "")}${more("remedy", remedy)}`;
+  const [symptomLead, remedyLead] = ["         symptom: ", "         remedy: "];
+  return [
+    `${mark}  ${wrap(`${check}: ${detail}`, "problem  ".length, terminal)}\n`,
+    symptom ? `${symptomLead}${wrap(symptom, symptomLead.length, terminal)}\n` : "",
+    remedy && `${remedyLead}${wrapRemedy({ next: remedy, commands }, remedyLead.length, terminal)}\n`,
+  ].join("");
 }

@@ -1,27 +1,37 @@
 // The result of doctor --traffic for people: a table of paths, the steps of traced packets, each remedy once, and a verdict.
 
 import type { PathFinding } from "#cli/doctor/traffic/path-finding.ts";
-import { formatTable, oneLine } from "#cli/text-table.ts";
+import type { Terminal } from "#cli/terminal.ts";
+import { columnWidths, oneLine } from "#cli/text-table.ts";
+import { wrap, wrapRemedy } from "#cli/wrap-text.ts";
 
-export function pathsInWords(findings: readonly PathFinding[], wide: boolean): string {
+export function pathsInWords(findings: readonly PathFinding[], wide: boolean, terminal: Terminal): string {
   const rows = findings.map(({ from, to, node, result, detail }) => [
     from,
     node ?? to,
     result,
     detail,
   ]);
-  const remedies = new Set(findings.flatMap(({ remedy }) => (remedy === "" ? [] : [remedy])));
-  const table = formatTable(["FROM", "TO", "RESULT", "DETAIL"], rows);
+  const remedies = new Map(findings.map(({ remedy, commands }) => [remedy, commands]));
+  remedies.delete("");
+  const lines = [["FROM", "TO", "RESULT", "DETAIL"], ...rows];
+  const widths = columnWidths(lines).slice(0, -1);
+  const table = lines
+    .map((cells) => {
+      const lead = widths.map((width, at) => oneLine(cells[at] ?? "").padEnd(width + 2)).join("");
+      return `${lead}${wrap(cells.at(-1) ?? "", lead.length, terminal)}\n`;
+    })
+    .join("");
   // Rows of one pair mostly differ in their protocol alone.
   const pairs = Map.groupBy(findings, ({ check }) => check).values();
   const shown = wide
     ? findings
     : [...pairs].flatMap((some) => some.find(({ state }) => state !== "ok") ?? some.slice(-1));
-  const steps = shown.map(stepsInWords).join("");
+  const steps = shown.map((finding) => stepsInWords(finding, terminal)).join("");
   return (
     table +
     (steps && `\n${steps}`) +
-    [...remedies].map((remedy) => `next: ${oneLine(remedy)}\n`).join("")
+    [...remedies].map(([next, commands]) => `next: ${wrapRemedy({ next, commands }, "next: ".length, terminal)}\n`).join("")
   );
 }
 
@@ -54,12 +64,12 @@ export function verdictOf(
         : isIncomplete
           ? `the test of ${who} is incomplete (${counts})`
           : `no fault was found for ${who} (${counts})${isLocal ? "; add --to HOST:PORT to test a server too" : ""}`;
-  return `Verdict: ${oneLine(sentence)}.\n`;
+  return `Verdict: ${sentence}.`;
 }
 
-function stepsInWords({ check, steps }: PathFinding): string {
+function stepsInWords({ check, steps }: PathFinding, terminal: Terminal): string {
   const lines = Object.entries(steps ?? {})
     .filter(([, seen]) => seen.length > 0)
-    .map(([packet, seen]) => `  ${packet}: ${oneLine(seen.join(" > "))}\n`);
+    .map(([packet, seen]) => `  ${packet}: ${wrap(seen.join(" > "), packet.length + 4, terminal)}\n`);
   return lines.length === 0 ? "" : `${oneLine(check)}\n${lines.join("")}`;
 }

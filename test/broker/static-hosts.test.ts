@@ -7,6 +7,7 @@ import { addressView, poolView } from "#broker/api/views.ts";
 import { assigned } from "#broker/cni/result.ts";
 import { decodeRecord, encodeRecord } from "#broker/stores/record-codec.ts";
 import { inheritedRecords } from "#cluster/takeover/inherited-leases.ts";
+import { ip as toIp } from "#core/address/address.ts";
 import { prefixOf, singlePrefix } from "#core/address/prefix.ts";
 import { decideHandOver } from "#core/decide/hand-over.ts";
 import { recordKey } from "#core/ledger/record.ts";
@@ -149,6 +150,9 @@ test("a VM without a lease that sends from outside the pool is told to reserve",
     lessee: undefined,
   });
   expect(JSON.stringify(report)).toContain(`cocoon-net reserve ${HOST} --mac ${mac(1)}`);
+  // The node could not route a foreign source to a VM that has no address.
+  const sender = { port: "tap0", mac: mac(1), ip: toIp("192.168.122.50"), lessee: undefined };
+  expect(sourceProblem(bridge, site, sender)).toMatchObject({ commands: [], next: expect.stringContaining("DHCP") });
 });
 
 const hosts = [

@@ -5,7 +5,7 @@ import { mac } from "#test/core/lease-fixtures.ts";
 import { ROUTER_IP } from "#test/kit/node.ts";
 import { followRemedy } from "#test/kit/remedies.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
-import { type Lab, TARGET, startLab } from "./cut-off.ts";
+import { FAR_DNS, type Lab, TARGET, startLab } from "./cut-off.ts";
 import { startTapGuest } from "./tap-guest.ts";
 
 let lab: Lab;
@@ -28,7 +28,7 @@ test("a VM on a tap passes, only DNS leaves the node without --to, and nothing s
   const before = await state();
   await node.uplink.exec([
     "nft",
-    `table netdev t { chain c { type filter hook ingress device router0 priority 0; udp dport 53 accept; meta protocol ip counter; }; }`,
+    `table netdev t { chain c { type filter hook ingress device router0 priority 0; ip daddr ${FAR_DNS} accept; meta protocol ip counter; }; }`,
   ]);
   const { code, rows } = await lab.trace(vm.ip);
   expect(await node.uplink.exec(["nft", "list", "ruleset"])).toContain("counter packets 0 ");
@@ -143,6 +143,18 @@ test("why shows the same facts for a name as for an address, with the port's sta
     );
     expect(byName).toContain(`cocoon-net doctor --traffic ${guest.name}\n`);
   }
+});
+
+test("a problem names its VM, and why shows it for the name, the MAC, the port and the address", async () => {
+  const { vm, node } = lab;
+  await lab.sh("ip link set $PORT nomaster");
+  await expect.poll(async () => (await node.status()).problems).toMatchObject([
+    { name: "db", mac: vm.mac, port: vm.port, what: expect.stringMatching(/^VM db: /) },
+  ]);
+  const { problems } = await node.status();
+  for (const subject of ["db", vm.mac, vm.port, vm.ip])
+    expect(JSON.parse(await node.cocoonNet("why", subject, "-o", "json")).problems).toEqual(problems);
+  await lab.sh("ip link set $PORT master cni0");
 });
 
 test("a subject that does not run, and flags that do not fit, are refused", async () => {

@@ -62,8 +62,8 @@ test("NOTRACK, a routing rule and a full conntrack table are named, but not a ru
   const full = `cd /proc/sys/net/netfilter; mount --bind nf_conntrack_max nf_conntrack_count`;
   expect(await detailsOf("host settings", full)).toEqual([
     expect.stringContaining("conntrack table is full"),
-    expect.stringContaining("6: from all iif cni0 prohibit"),
     expect.stringMatching(/NOTRACK.*-i cni0/),
+    expect.stringContaining("6: from all iif cni0 prohibit"),
   ]);
   await lab.sh("iptables -t raw -F; ip rule del pref 5; ip rule del pref 6");
 });

@@ -63,10 +63,10 @@ test.each([true, false])(
     const stream = { isTTY, write: (part: string) => (text += part) };
     const terminal = createTerminal(stream, stream, false);
     vi.useFakeTimers();
-    await terminal.progress("waiting", () => vi.advanceTimersByTimeAsync(1_500));
+    await terminal.progress("waiting", () => vi.advanceTimersByTimeAsync(2_500));
     vi.useRealTimers();
     terminal.out(HOSTILE);
-    expect(text).toBe(isTTY ? "waiting, 1 s\nvm\\u001b[2J\\u009b2J\\u202e\\u000d" : HOSTILE);
+    expect(text).toBe(isTTY ? ["", "waiting, 1 s", "waiting, 2 s", "vm\\u001b[2J\\u009b2J\\u202e\\u000d"].join("\r\u001b[K") : HOSTILE);
   },
 );
 

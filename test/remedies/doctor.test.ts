@@ -41,7 +41,7 @@ scenarios({
     await using idle = await idleNode();
     const { node } = idle;
     await rm(join(node.paths.state, "pool.json"));
-    const inTerminal = ["script", "-qec", `${COCOON_NET} ${DOCTOR}`, "/dev/null"];
+    const inTerminal = ["script", "-qec", `stty cols 400; ${COCOON_NET} ${DOCTOR}`, "/dev/null"];
     const { stdout } = await node.namespace.attempt(inTerminal, {
       env: { ...node.env, NO_COLOR: "1" },
     });

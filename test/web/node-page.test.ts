@@ -65,7 +65,7 @@ test("the page answers the five questions", async () => {
   await page
     .getByLabel("Exact time")
     .fill(new Date(then).toISOString().replace(/(:00)?\.000Z/, ""));
-  await text("#details").toMatch(/^shop\/job-1.*State\s+pod.*Until/s);
+  await text("#details").toMatch(/^shop\/job-1.*Kind\s+pod.*Until/s);
   await page.getByRole("slider").press("Home");
   await text("main").toContain("The history does not reach back");
   await page.getByRole("button", { name: "Now" }).click();
@@ -97,6 +97,26 @@ test("the page answers the five questions", async () => {
   await node.broker.start();
   await text(".connection").toBe("live");
   expect(faults).toEqual([]);
+});
+
+test("a broken VM and a stopped one stand out, and a problem leads to its VM", async () => {
+  await using node = await startNode({ subnet: "10.94.0.0/26", daemon });
+  await using browser = await openBrowser(node);
+  const ips: string[] = [];
+  for (const [n, name] of ["web", "db", "batch"].entries()) {
+    await node.cocoonNet("vm", "set", name, "--mac", client(n + 1));
+    ips.push(await node.vms.boot(client(n + 1)));
+  }
+  node.vms.unplug(client(3));
+  const port = node.vms.plug(client(2)).name;
+  await node.namespace.exec(["ip", "link", "set", port, "nomaster"]);
+  const { page, faults } = await openPage(browser, URL);
+  await page.getByRole("link", { name: "Show db" }).click();
+  await expect.poll(() => page.locator("#details").innerText()).toMatch(/^db\s.*Problem\s+VM db: /s);
+  const shapes = () => Promise.all(ips.map((ip) => page.locator(`[title="${ip}"]`).getAttribute("class")));
+  await expect.poll(shapes).toEqual(["cell vm", "cell broken", "cell stopped"]);
+  expect(await page.getByRole("table").innerText()).toMatch(/Kind\s+State.*VM\s+running.*VM\s+has a problem.*VM\s+gone/s);
+  expect([...faults, ...(await audit(page, "broken"))]).toEqual([]);
 });
 
 test("a /16 is one canvas, and a click selects an address", async () => {

@@ -1,9 +1,9 @@
 // The table of holders, and the details of one address.
 
 import type { VNode } from "preact";
-import { type Addresses, type Holder, type Query, ipv4Number } from "#web/view.ts";
+import { type Addresses, type Holder, type Query, ipv4Number, shownKind } from "#web/view.ts";
 import { Facts } from "./facts.tsx";
-import { KIND_NAMES, kindOf, timeText } from "./words.ts";
+import { KIND_NAMES, kindOf, stateOf, timeText } from "./words.ts";
 
 interface HolderProps {
   readonly addresses: Addresses;
@@ -16,7 +16,7 @@ export function HolderTable({
   place,
   select,
 }: HolderProps & { readonly place: string; readonly select: (ip: string) => void }): VNode {
-  const hasVms = rows.some(({ vmState }) => vmState !== undefined);
+  const hasStates = rows.some((row) => stateOf(row) !== undefined);
   return (
     <section class="card">
       <h2>
@@ -37,11 +37,11 @@ export function HolderTable({
             <tr>
               <th>Name</th>
               <th>Address</th>
-              <th>State</th>
+              <th>Kind</th>
+{hasStates && <th>State</th>}
               <th class="wide">{place}</th>
               <th class="wide">MAC</th>
               <th class="wide">Since</th>
-              {hasVms && <th class="wide">VM</th>}
             </tr>
           </thead>
           <tbody>
@@ -57,10 +57,10 @@ export function HolderTable({
                   {row.ipv6 && <div class="mono quiet">{row.ipv6}</div>}
                 </td>
                 <td>{KIND_NAMES[row.kind]}</td>
+{hasStates && <td data-state={shownKind(row)}>{stateOf(row)}</td>}
                 <td class="wide">{row.place}</td>
                 <td class="wide mono">{row.mac}</td>
                 <td class="wide">{timeText(row.since)}</td>
-                {hasVms && <td class="wide">{row.vmState}</td>}
               </tr>
             ))}
           </tbody>
@@ -88,10 +88,11 @@ export function Details({
   const facts = {
     Address: ip,
     IPv6: holder?.ipv6,
-    State: KIND_NAMES[holder?.kind ?? kindOf(cell)],
+    Kind: KIND_NAMES[holder?.kind ?? kindOf(cell)],
+    State: holder?.vmState,
+    Problem: holder?.problem,
     MAC: holder?.mac,
     On: holder?.place,
-    VM: holder?.vmState,
     "Host name": holder?.hostname,
     Since: timeText(holder?.since),
     Until: timeText(holder?.ended),

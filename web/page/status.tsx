@@ -9,12 +9,17 @@ import { timeText } from "./words.ts";
 /** More problems than these would push the map off the screen. */
 const SHOWN = 3;
 
+interface Selecting {
+  readonly select: (ip: string) => void;
+}
+
 export function Health({
   view,
   state,
   reason,
   find,
-}: Connection & { readonly find: string }): VNode {
+  select,
+}: Connection & Selecting & { readonly find: string }): VNode {
   if (state === "lost")
     return (
       <section class="health problem" role="alert">
@@ -41,21 +46,21 @@ export function Health({
           To enlarge the pool: <Step text={enlarge} />
         </p>
       )}
-      <Problems problems={sorted.slice(0, SHOWN)} />
+      <Problems problems={sorted.slice(0, SHOWN)} select={select} />
       {sorted.length > SHOWN && (
         <details>
           <summary>{sorted.length - SHOWN} more</summary>
-          <Problems problems={sorted.slice(SHOWN)} />
+          <Problems problems={sorted.slice(SHOWN)} select={select} />
         </details>
       )}
     </section>
   );
 }
 
-function Problems({ problems }: { readonly problems: readonly PageProblem[] }): VNode {
+function Problems({ problems, select }: Selecting & { readonly problems: readonly PageProblem[] }): VNode {
   return (
     <ol>
-      {problems.map(({ what, why, next }, index) => (
+      {problems.map(({ what, why, next, holder }, index) => (
         <li key={index}>
           <h2>{what}</h2>
           <p>
@@ -64,6 +69,11 @@ function Problems({ problems }: { readonly problems: readonly PageProblem[] }): 
           <p>
             <span class="quiet">Next:</span> <Step text={next} />
           </p>
+          {holder && (
+            <a href="#details" onClick={() => select(holder.ip)}>
+              Show {holder.name}
+            </a>
+          )}
         </li>
       ))}
     </ol>

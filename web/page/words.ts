@@ -1,10 +1,12 @@
 // The page's words for kinds of addresses and for times.
 
-import { CELLS, type Kind } from "#web/view.ts";
+import { CELLS, type Holder, type Kind } from "#web/view.ts";
 
 export const KIND_NAMES: Readonly<Record<Kind, string>> = {
   pod: "pod",
   vm: "VM",
+  broken: "with a problem",
+  stopped: "stopped",
   unknown: "unknown holder",
   reserved: "reserved",
   cooling: "cooling down",
@@ -17,6 +19,9 @@ export const KINDS: readonly Kind[] = Object.keys(CELLS).filter((key): key is Ki
 
 export const kindOf = (cell = ""): Kind =>
   KINDS.find((kind) => CELLS[kind] === cell.toLowerCase()) ?? "outside";
+
+export const stateOf = ({ problem, vmState }: Holder): string | undefined =>
+  problem === undefined ? vmState : "has a problem";
 
 /** For the legend: `3 pods`. */
 export const countedName = (kind: Kind, count: number): string =>
