@@ -16,7 +16,8 @@ export function wrap(text: string, indent: number, { screen }: Screen): string {
   const lines: string[] = [];
   for (const word of oneLine(text).split(" ")) {
     const last = lines.at(-1);
-    if (last !== undefined && last.length + 1 + word.length <= width) lines[lines.length - 1] += ` ${word}`;
+    if (last !== undefined && last.length + 1 + word.length <= width)
+      lines[lines.length - 1] += ` ${word}`;
     else lines.push(word);
   }
   return lines.join(`\n${" ".repeat(indent)}`);

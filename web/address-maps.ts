@@ -5,7 +5,15 @@ import { meaningsOf, parseIp, parseMac, withoutLength } from "#core/address/addr
 import { formatPrefix, prefixLast, prefixSize } from "#core/address/prefix.ts";
 import type { Range } from "#core/address/range.ts";
 import { poolSize } from "#core/space/pool.ts";
-import { type Addresses, CELLS, type Holder, type Kind, type Query, ipv4Number, shownKind } from "./view.ts";
+import {
+  type Addresses,
+  CELLS,
+  type Holder,
+  type Kind,
+  type Query,
+  ipv4Number,
+  shownKind,
+} from "./view.ts";
 
 /** The map of a larger block shows this many addresses. The table still finds all. */
 const MAX_CELLS = 131_072;

@@ -110,7 +110,9 @@ function walk(table: FilterTable, name: string, traffic: Traffic, lost: boolean)
   let drop: Walk["drop"];
   const end = (): Walk => ({ accepted, passed, ...(drop === undefined ? {} : { drop }) });
   for (const { conditions, verdict, text, place } of table.chains.get(name)?.rules ?? []) {
-    const known = conditions.map((one) => (one && traffic.open?.includes(one.field) ? undefined : one));
+    const known = conditions.map((one) =>
+      one && traffic.open?.includes(one.field) ? undefined : one,
+    );
     const certain = holds(known, traffic.packet);
     if (certain === false) continue;
     switch (verdict.kind) {

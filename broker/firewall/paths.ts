@@ -174,7 +174,9 @@ export function remedyFor({ path, drop }: Blocked): Remedy {
       outbound: ["route", "allow", "in", "on", bridge],
       inbound: ["route", "allow", "out", "on", bridge],
     }[kind];
-    return kind === "inbound" ? remedyOf(key, { command: ["ufw", ...words] }) : remedyOf("other firewalls/ufw", { words });
+    return kind === "inbound"
+      ? remedyOf(key, { command: ["ufw", ...words] })
+      : remedyOf("other firewalls/ufw", { words });
   }
   const isLast =
     place === undefined ||

@@ -86,7 +86,9 @@ const isForeign = ({ drop }: Blocked): boolean => !drop.chain.startsWith(OWN_CHA
 /** A rule that drops all traffic is one finding, whichever other paths it drops too. */
 function dropsOf(blocked: readonly Blocked[], whole: readonly Blocked[]): readonly FirewallDrop[] {
   const total = Map.groupBy(whole, ({ drop }) => describeDrop(drop));
-  const others = blocked.filter(({ path, drop }) => path.kind === "dhcp" || !total.has(describeDrop(drop)));
+  const others = blocked.filter(
+    ({ path, drop }) => path.kind === "dhcp" || !total.has(describeDrop(drop)),
+  );
   const groups = [
     ...others.filter(({ path }) => path.kind === "dhcp").map((one) => [one]),
     ...total.values(),

@@ -1,10 +1,13 @@
 // Tests whether VMs can use the DNS servers that DHCP gives them.
 
 import { Resolver } from "node:dns/promises";
+import type { ApiClient } from "#api/client.ts";
 import { describeDrop, dnsQuery } from "#broker/firewall/paths.ts";
 import { type Route, lookUpRoute } from "#broker/linux/host-settings.ts";
 import { blockedForAll } from "#broker/linux/packet-filters.ts";
+import { readHostResolvers } from "#broker/setup/host-resolvers.ts";
 import type { Ip } from "#core/address/address.ts";
+import { HOST_RESOLVERS, parseIpv4 } from "#core/dhcp-values.ts";
 import { hasCode } from "#core/errors.ts";
 
 /** For the first of two tries. The second waits twice as long. */
@@ -18,6 +21,15 @@ export interface DnsNetwork {
   readonly guests: readonly [Ip, ...Ip[]];
   /** With --drop-node-access, the values of --allow-node-port. */
   readonly nodePorts: readonly string[] | undefined;
+}
+
+/** The IPv4 servers that the running broker gives to VMs. */
+export async function guestDnsServers(client: Pick<ApiClient, "settings">): Promise<readonly Ip[]> {
+  const words = (await client.settings()).find(({ key }) => key === "dns")?.value.split(" ") ?? [];
+  const servers = words.flatMap((word) =>
+    word === HOST_RESOLVERS ? readHostResolvers() : (parseIpv4(word) ?? []),
+  );
+  return [...new Set(servers)];
 }
 
 export interface DnsResult {
@@ -45,12 +57,20 @@ export async function testDnsServer(
     return Number(first) <= 53 && Number(last) >= 53;
   };
   if (exit === "" && nodePorts?.some(isOpen) === false)
-    return { ...known, outcome: "setting", cause: "drop-node-access closes it; add udp/53 to allow-node-port" };
+    return {
+      ...known,
+      outcome: "setting",
+      cause: "drop-node-access closes it; add udp/53 to allow-node-port",
+    };
   const [blocked] = await blockedForAll(
     guests.map((guest) => [dnsQuery(bridge, guest, server, exit)]),
   ).catch(() => []);
   if (blocked !== undefined)
-    return { ...known, outcome: "dropped", cause: `queries are dropped at ${describeDrop(blocked.drop)}` };
+    return {
+      ...known,
+      outcome: "dropped",
+      cause: `queries are dropped at ${describeDrop(blocked.drop)}`,
+    };
   // The gateway's address is translated and admitted as a VM's is.
   return { ...known, ...(await query(server, gateway)) };
 }
@@ -58,7 +78,10 @@ export async function testDnsServer(
 export const answersNode = async (server: Ip): Promise<boolean> =>
   (await query(server, undefined)).outcome !== "silent";
 
-async function query(server: Ip, from: Ip | undefined): Promise<Pick<DnsResult, "outcome" | "cause">> {
+async function query(
+  server: Ip,
+  from: Ip | undefined,
+): Promise<Pick<DnsResult, "outcome" | "cause">> {
   const resolver = new Resolver({ timeout: QUERY_LIMIT_MS, tries: 2 });
   if (from !== undefined) resolver.setLocalAddress(from);
   resolver.setServers([server]);
@@ -67,7 +90,8 @@ async function query(server: Ip, from: Ip | undefined): Promise<Pick<DnsResult, 
     return { outcome: "works" };
   } catch (thrown) {
     if (ANSWERS.some((code) => hasCode(thrown, code))) return { outcome: "works" };
-    if (hasCode(thrown, "EREFUSED")) return { outcome: "error", cause: `it refuses queries from ${from}` };
+    if (hasCode(thrown, "EREFUSED"))
+      return { outcome: "error", cause: `it refuses queries from ${from}` };
     if (hasCode(thrown, "ESERVFAIL")) return { outcome: "error", cause: "it answers SERVFAIL" };
     // A router that rejects the query gives the same error as a closed port.
     const cause = hasCode(thrown, "ECONNREFUSED")

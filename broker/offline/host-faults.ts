@@ -12,12 +12,11 @@ import {
   untracked,
 } from "#broker/linux/host-settings.ts";
 import { readLinks } from "#broker/linux/link-facts.ts";
-import { dnsServersOf } from "#broker/setup/host-resolvers.ts";
 import { ipFamily } from "#core/address/address.ts";
 import { type Finding, asFinding, findingOf, ok, skipped } from "#core/problems/finding.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { type FirewallDrop, sampleGuests, withExits } from "./firewall-drops.ts";
-import { type DnsResult, testDnsServer } from "./guest-dns.ts";
+import { type DnsResult, guestDnsServers, testDnsServer } from "./guest-dns.ts";
 import { hasSourceNat } from "./source-nat.ts";
 import { checkWayOut } from "./way-out.ts";
 
@@ -47,7 +46,9 @@ export async function checkHostSettings(
     guests.map((from) => lookUpRoute({ from, to: OUTSIDE, entry: bridge })),
   );
   // A routing rule may confine one of the guests.
-  const route = routes.reduce((found, next) => (found.exit === undefined && next.exit !== undefined ? next : found));
+  const route = routes.reduce((found, next) =>
+    found.exit === undefined && next.exit !== undefined ? next : found,
+  );
   const ways = guests.map((guest) =>
     forwardedPaths(bridge, { ...node, guest }).filter(({ kind }) => kind === "outbound"),
   );
@@ -65,7 +66,9 @@ export async function checkHostSettings(
   const nodePorts =
     settings.get("drop-node-access") === "true" ? listed("allow-node-port") : undefined;
   const network = { bridge, gateway: pool.gateway, guests, nodePorts };
-  const dns = await Promise.all(dnsServersOf(listed("dns")).map((server) => testDnsServer(server, network)));
+  const dns = await Promise.all(
+    (await guestDnsServers(client)).map((server) => testDnsServer(server, network)),
+  );
   const isExplained = faults.length > 0 || drops.some(({ isTotal }) => isTotal);
   const wayOut = await checkWayOut({ pool, links, route, usesNat, dns, isExplained });
   const isSetting = wayOut.check === "host settings";
@@ -90,7 +93,12 @@ function dnsFindings(
       ? drops.some(({ where }) => cause.endsWith(where))
       : isCutOff && (outcome === "unrouted" || (outcome === "silent" && route?.exit !== ""));
   const own = failed.filter((one) => !isExplained(one));
-  if (own.length > 0) return own.map(({ server, cause = "" }) => findingOf(check, { server, cause }));
+  if (own.length > 0)
+    return own.map(({ server, cause = "" }) => findingOf(check, { server, cause }));
   if (failed.length > 0) return [skipped(check, "the fault above keeps VMs from their servers")];
-  return [results.length === 0 ? skipped(check, "VMs get no IPv4 server") : ok(check, "the servers that VMs get can be used")];
+  return [
+    results.length === 0
+      ? skipped(check, "VMs get no IPv4 server")
+      : ok(check, "the servers that VMs get can be used"),
+  ];
 }

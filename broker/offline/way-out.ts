@@ -44,7 +44,10 @@ async function withoutRoute({ pool, links, route, usesNat, dns }: WayOut): Promi
     dns.every(({ outcome }) => outcome !== "works") &&
     unrouted.some((one) => usesNat || isChosen(one));
   const isSysctl = fault.commands.length > 0;
-  return asFinding("host settings", isNeeded || isSysctl ? fault : { ...fault, severity: "warning" });
+  return asFinding(
+    "host settings",
+    isNeeded || isSysctl ? fault : { ...fault, severity: "warning" },
+  );
 }
 
 async function throughRouter(way: WayOut): Promise<Finding> {
@@ -75,7 +78,9 @@ async function throughRouter(way: WayOut): Promise<Finding> {
     // A cloud does not always route the gateway's address.
     return way.usesNat || isCloud(pool.platform) ? untested : withoutNat(pool);
   const local =
-    (link.link_type === "ether" && !link.linkinfo?.info_kind?.includes("ipvlan") ? arpOff(link) : undefined) ??
+    (link.link_type === "ether" && !link.linkinfo?.info_kind?.includes("ipvlan")
+      ? arpOff(link)
+      : undefined) ??
     (await filters(link, "egress", DROPS)) ??
     (await filters(link, "ingress", DROPS));
   if (local !== undefined) return asFinding(CHECK, { ...local, what: NO_WAY_OUT });

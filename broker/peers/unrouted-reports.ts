@@ -40,7 +40,9 @@ export function probeReports(findings: readonly Probed[]): readonly Report[] {
   const diverted = findings.filter(isForeign).map(({ target }) => target);
   const lost = findings.filter((one) => !isForeign(one) && one.outcome !== "silent");
   const failed = lost.filter(({ target }) => target.isOnLink !== true);
-  const onLink = new Set(lost.flatMap(({ target }) => (target.isOnLink === true ? target.node : [])));
+  const onLink = new Set(
+    lost.flatMap(({ target }) => (target.isOnLink === true ? target.node : [])),
+  );
   const via = (block: Prefix, address: string): string => `${formatPrefix(block)} via ${address}`;
   const routes = new Set([
     ...failed.flatMap(({ target, outcome }) =>
@@ -52,7 +54,9 @@ export function probeReports(findings: readonly Probed[]): readonly Report[] {
   ]);
   const nodes = listFirst([...new Set(failed.map(({ target }) => target.node))], MAX_NAMED);
   return [
-    ...(onLink.size === 0 ? [] : [problemOf("peer-routes/link", { nodes: listFirst([...onLink], MAX_NAMED) })]),
+    ...(onLink.size === 0
+      ? []
+      : [problemOf("peer-routes/link", { nodes: listFirst([...onLink], MAX_NAMED) })]),
     ...(routes.size === 0
       ? []
       : [problemOf("peer-routes/router", { nodes, routes: listFirst([...routes], MAX_ROUTES) })]),

@@ -1,7 +1,6 @@
 // The host's upstream resolvers, as far as a VM can reach them.
 
 import { type Family, type Ip, ipFamily, parseIp } from "#core/address/address.ts";
-import { HOST_RESOLVERS, parseIpv4 } from "#core/dhcp-values.ts";
 import { orUndefined } from "#core/errors.ts";
 import { readBoundedSync } from "#state/read-bounded.ts";
 
@@ -26,11 +25,6 @@ export function readHostResolvers(root = "", family: Family = 4): readonly Ip[] 
   }
   return [];
 }
-
-/** The IPv4 servers that the words of the setting dns stand for. */
-export const dnsServersOf = (words: readonly string[]): readonly Ip[] => [
-  ...new Set(words.flatMap((word) => (word === HOST_RESOLVERS ? readHostResolvers() : (parseIpv4(word) ?? [])))),
-];
 
 /** An unreadable file names no server. The caller warns if no file does. */
 const textOf = (path: string): string => orUndefined(() => readBoundedSync(path, MAX_BYTES)) ?? "";

@@ -53,7 +53,10 @@ export function nodeView(source: NodeSource): (query: Query) => Promise<View> {
     const { at } = query;
     const ranges = pool.sets.flat();
     if (at === undefined)
-      return { addresses: await mapAddresses(ranges, holdersOf(source, troubled), query), notes: [] };
+      return {
+        addresses: await mapAddresses(ranges, holdersOf(source, troubled), query),
+        notes: [],
+      };
     const {
       holdings,
       truncated,
@@ -85,9 +88,14 @@ export function nodeView(source: NodeSource): (query: Query) => Promise<View> {
     const query = twins && sought ? { ...asked, find: leaseAddress(twins, sought) } : asked;
     const { size, leased, free, available } = poolView(ledger, pool);
     const problems = withHolder(await source.problems(), source);
-    const troubled = new Map(problems.toReversed().flatMap(({ holder, what }) => (holder ? [[holder.ip, what] as const] : [])));
-    const mapped = await maps(JSON.stringify([query.at ?? [commits, ...troubled], size, query]), () =>
-      mapOf(query, troubled),
+    const troubled = new Map(
+      problems
+        .toReversed()
+        .flatMap(({ holder, what }) => (holder ? [[holder.ip, what] as const] : [])),
+    );
+    const mapped = await maps(
+      JSON.stringify([query.at ?? [commits, ...troubled], size, query]),
+      () => mapOf(query, troubled),
     );
     const subject = query.ip || query.find;
     const ip = parseIp(subject);
@@ -116,7 +124,10 @@ const withTwins = (twins: Twins | undefined, addresses: Addresses): Addresses =>
 });
 
 /** A problem's port finds its holder first, because a VM may send with another VM's MAC or address. */
-function withHolder(problems: readonly Problem[], { ledger, portOf }: NodeSource): readonly PageProblem[] {
+function withHolder(
+  problems: readonly Problem[],
+  { ledger, portOf }: NodeSource,
+): readonly PageProblem[] {
   if (problems.every(({ port, mac, ip }) => (port ?? mac ?? ip) === undefined)) return problems;
   const ports = new Set(problems.map(({ port }) => port));
   const byPort = new Map<string | undefined, Lease>();
@@ -132,7 +143,10 @@ function withHolder(problems: readonly Problem[], { ledger, portOf }: NodeSource
   });
 }
 
-function* holdersOf({ ledger, pool, clock, portOf, stateOf }: NodeSource, troubled: ReadonlyMap<string, string>): Iterable<Holder> {
+function* holdersOf(
+  { ledger, pool, clock, portOf, stateOf }: NodeSource,
+  troubled: ReadonlyMap<string, string>,
+): Iterable<Holder> {
   const ahead = clock.ahead();
   // A copy, because the ledger changes while the map is built.
   for (const lease of Array.from(ledger.leases())) {

@@ -34,7 +34,10 @@ export function doctorCommand(context: Context): Command {
       ),
     )
     .addOption(
-      new Option("--cluster", "with --traffic, also ping the other nodes' gateways; beside flannel, test the link without its overlay").implies({
+      new Option(
+        "--cluster",
+        "with --traffic, also ping the other nodes' gateways; beside flannel, test the link without its overlay",
+      ).implies({
         traffic: true,
       }),
     )
@@ -109,7 +112,8 @@ async function testTraffic(
     throw refuse(`--watch ${watch}: give a number of seconds up to ${MAX_WATCH_SECONDS}`);
   const subject = text === undefined ? undefined : subjectOf(text);
   const overlay = cluster === true && config.store === undefined ? await testOverlay() : undefined;
-  const others = cluster === true && overlay === undefined ? await readOthers(context, config) : undefined;
+  const others =
+    cluster === true && overlay === undefined ? await readOthers(context, config) : undefined;
   // The test takes seconds. A signal waits for its end, so that the probes release their addresses.
   const signal = context.interrupted();
   const client = context.client(config);
@@ -123,12 +127,30 @@ async function testTraffic(
       }
       const { checkSubject } = await import("#cli/doctor/traffic/check-subject.ts");
       const known = await withoutTwin(client, subject);
-      return checkSubject(config, client, { subject: known, to, watch: seconds, signal });
+      const { guestDnsServers } = await import("#broker/offline/guest-dns.ts");
+      const dnsServers = await guestDnsServers(client);
+      return checkSubject(config, client, {
+        subject: known,
+        to,
+        watch: seconds,
+        dnsServers,
+        signal,
+      });
     },
   );
   signal.throwIfAborted();
-  const verdict = verdictOf(findings, text, [to, watch, cluster].every((one) => one === undefined));
-  await showAnswer(context, command, findings, (wide) => `${pathsInWords(findings, wide, context.terminal)}\n${wrap(verdict, 0, context.terminal)}\n`);
+  const verdict = verdictOf(
+    findings,
+    text,
+    [to, watch, cluster].every((one) => one === undefined),
+  );
+  await showAnswer(
+    context,
+    command,
+    findings,
+    (wide) =>
+      `${pathsInWords(findings, wide, context.terminal)}\n${wrap(verdict, 0, context.terminal)}\n`,
+  );
   context.exit(exitCodeOf(findings));
 }
 

@@ -34,6 +34,7 @@ function line(
   return [
     `${mark}  ${wrap(`${check}: ${detail}`, "problem  ".length, terminal)}\n`,
     symptom ? `${symptomLead}${wrap(symptom, symptomLead.length, terminal)}\n` : "",
-    remedy && `${remedyLead}${wrapRemedy({ next: remedy, commands }, remedyLead.length, terminal)}\n`,
+    remedy &&
+      `${remedyLead}${wrapRemedy({ next: remedy, commands }, remedyLead.length, terminal)}\n`,
   ].join("");
 }

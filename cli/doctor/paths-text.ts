@@ -5,7 +5,11 @@ import type { Terminal } from "#cli/terminal.ts";
 import { columnWidths, oneLine } from "#cli/text-table.ts";
 import { wrap, wrapRemedy } from "#cli/wrap-text.ts";
 
-export function pathsInWords(findings: readonly PathFinding[], wide: boolean, terminal: Terminal): string {
+export function pathsInWords(
+  findings: readonly PathFinding[],
+  wide: boolean,
+  terminal: Terminal,
+): string {
   const rows = findings.map(({ from, to, node, result, detail }) => [
     from,
     node ?? to,
@@ -31,7 +35,12 @@ export function pathsInWords(findings: readonly PathFinding[], wide: boolean, te
   return (
     table +
     (steps && `\n${steps}`) +
-    [...remedies].map(([next, commands]) => `next: ${wrapRemedy({ next, commands }, "next: ".length, terminal)}\n`).join("")
+    [...remedies]
+      .map(
+        ([next, commands]) =>
+          `next: ${wrapRemedy({ next, commands }, "next: ".length, terminal)}\n`,
+      )
+      .join("")
   );
 }
 
@@ -70,6 +79,8 @@ export function verdictOf(
 function stepsInWords({ check, steps }: PathFinding, terminal: Terminal): string {
   const lines = Object.entries(steps ?? {})
     .filter(([, seen]) => seen.length > 0)
-    .map(([packet, seen]) => `  ${packet}: ${wrap(seen.join(" > "), packet.length + 4, terminal)}\n`);
+    .map(
+      ([packet, seen]) => `  ${packet}: ${wrap(seen.join(" > "), packet.length + 4, terminal)}\n`,
+    );
   return lines.length === 0 ? "" : `${oneLine(check)}\n${lines.join("")}`;
 }

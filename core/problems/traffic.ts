@@ -236,7 +236,8 @@ export const TRAFFIC_PROBLEMS = {
   "path/guest-route": {
     ...FAILS,
     why: "the guest answers its gateway but not {source}, so it has no route there through {gateway}",
-    advice: "inside the guest, set the default route to {gateway}, and delete any other route that covers {source}",
+    advice:
+      "inside the guest, set the default route to {gateway}, and delete any other route that covers {source}",
   },
   "path/guest-route-unsure": {
     why: "the guest answers pings from its gateway but not from {source}",

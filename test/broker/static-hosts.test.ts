@@ -152,7 +152,10 @@ test("a VM without a lease that sends from outside the pool is told to reserve",
   expect(JSON.stringify(report)).toContain(`cocoon-net reserve ${HOST} --mac ${mac(1)}`);
   // The node could not route a foreign source to a VM that has no address.
   const sender = { port: "tap0", mac: mac(1), ip: toIp("192.168.122.50"), lessee: undefined };
-  expect(sourceProblem(bridge, site, sender)).toMatchObject({ commands: [], next: expect.stringContaining("DHCP") });
+  expect(sourceProblem(bridge, site, sender)).toMatchObject({
+    commands: [],
+    next: expect.stringContaining("DHCP"),
+  });
 });
 
 const hosts = [

@@ -15,7 +15,12 @@ test("lines end between words, and a pipe gets one line", () => {
 });
 
 test("a remedy's command gets a line of its own", () => {
-  const report = problemOf("path/rule", { family: "ip", table: "filter", chain: "FORWARD", rule: "" });
+  const report = problemOf("path/rule", {
+    family: "ip",
+    table: "filter",
+    chain: "FORWARD",
+    rule: "",
+  });
   expect(wrapRemedy(report, 2, terminal)).toBe(
     "change that rule unless it is\n  intended; to see its chain:\n  nft --handle list chain ip filter FORWARD",
   );

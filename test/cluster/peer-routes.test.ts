@@ -28,7 +28,9 @@ function plan(peers: ReturnType<typeof peer>[], host = {}, list = {}) {
     ...set.map((one) => `set ${routeText(one)}`),
     ...remove.map((one) => `remove ${routeText(one)}`),
     ...unrouted.map(({ reason }) => reason),
-    ...indirect.filter(({ isOnLink }) => !isOnLink).map(({ probe, isDiverted }) => `probe ${probe}${isDiverted ? " diverted" : ""}`),
+    ...indirect
+      .filter(({ isOnLink }) => !isOnLink)
+      .map(({ probe, isDiverted }) => `probe ${probe}${isDiverted ? " diverted" : ""}`),
   ];
 }
 

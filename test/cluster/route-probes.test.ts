@@ -88,9 +88,17 @@ test("with 1,000 peers a round stays small, and the findings still come and go a
 test.each<[string, (echo: Echo) => "reply" | "ttl" | undefined, string[]]>([
   ["an open link", () => "reply", []],
   ["a link that drops other destinations", () => undefined, ["peer-routes/link"]],
-  ["a link that drops other sources", ({ from }) => (from ? undefined : "reply"), ["peer-routes/link"]],
+  [
+    "a link that drops other sources",
+    ({ from }) => (from ? undefined : "reply"),
+    ["peer-routes/link"],
+  ],
   ["a node without a broker", ({ from }) => (from ? undefined : "ttl"), []],
-  ["a node that admits only nodes' pings", ({ from, to }) => (!from ? "reply" : to.endsWith(".1") ? undefined : "ttl"), []],
+  [
+    "a node that admits only nodes' pings",
+    ({ from, to }) => (!from ? "reply" : to.endsWith(".1") ? undefined : "ttl"),
+    [],
+  ],
 ])("on one link: %s", async (_, answer, keys) => {
   const address = ip("192.0.2.12");
   const probes = createRouteProbes(async (echoes) =>
@@ -100,7 +108,12 @@ test.each<[string, (echo: Echo) => "reply" | "ttl" | undefined, string[]]>([
     }),
   );
   const block = { block: parsePrefix("10.0.2.0/24")!, probe: ip("10.0.2.1"), moved: [] };
-  probes.set([{ ...block, node: "b", address, source: undefined, isDiverted: false, isOnLink: true }], [own]);
+  probes.set(
+    [{ ...block, node: "b", address, source: undefined, isDiverted: false, isOnLink: true }],
+    [own],
+  );
   for (const _round of [1, 2]) await probes.round();
-  expect(probeReports(probes.findings())).toEqual(keys.map(() => problemOf("peer-routes/link", { nodes: "b" })));
+  expect(probeReports(probes.findings())).toEqual(
+    keys.map(() => problemOf("peer-routes/link", { nodes: "b" })),
+  );
 });

@@ -85,14 +85,21 @@ test("a node with nothing installed serves containers, which keep their addresse
 
     // The image has the programs that the diagnosis runs.
     const diagnose = async (words: string) =>
-      JSON.parse(await sh(`ctr task exec --exec-id doctor broker cocoon-net doctor ${words} -o json || true`));
-    const faults = async (words: string) => (await diagnose(words)).filter(({ state }: Finding) => state !== "ok");
+      JSON.parse(
+        await sh(
+          `ctr task exec --exec-id doctor broker cocoon-net doctor ${words} -o json || true`,
+        ),
+      );
+    const faults = async (words: string) =>
+      (await diagnose(words)).filter(({ state }: Finding) => state !== "ok");
     expect(await faults(`--traffic ${ip}`)).toEqual([]);
     expect(await faults("--traffic")).toEqual([]);
     await sh(`iptables -I FORWARD -s ${ip} -j DROP`);
     expect(await faults(`--traffic ${ip}`)).toMatchObject([{ to: "outside", inferred: false }]);
     await sh(`iptables -D FORWARD -s ${ip} -j DROP`);
-    expect(await diagnose("--no-cloud")).toContainEqual(expect.objectContaining({ check: "uplink" }));
+    expect(await diagnose("--no-cloud")).toContainEqual(
+      expect.objectContaining({ check: "uplink" }),
+    );
 
     await kill();
     await start();

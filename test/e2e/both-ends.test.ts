@@ -24,7 +24,13 @@ type Break = readonly [place: Place, cut: string, mend: string];
 
 async function stage(...[place, cut, mend]: Break) {
   const { node, far, pod } = lab;
-  const where = { node: node.namespace, router: node.uplink, far, vm: vm.namespace, pod: pod.namespace };
+  const where = {
+    node: node.namespace,
+    router: node.uplink,
+    far,
+    vm: vm.namespace,
+    pod: pod.namespace,
+  };
   const run = (script: string) => lab.sh(script, place === "pod" ? pod : vm, where[place]);
   await run(cut);
   onTestFinished(async () => {
@@ -33,11 +39,23 @@ async function stage(...[place, cut, mend]: Break) {
     await expect.poll(() => lab.reaches(vm)).toBe(true);
   });
 }
-const rule = (place: Place, words: string): Break => [place, `iptables -I ${words}`, `iptables -D ${words}`];
+const rule = (place: Place, words: string): Break => [
+  place,
+  `iptables -I ${words}`,
+  `iptables -D ${words}`,
+];
 const DEFAULT_ROUTE = "ip route replace default via $GW";
 const NO_CARRIER: Break = ["router", "ip link set router0 down", "ip link set router0 up"];
-const DEAD_ROUTER: Break = ["router", "ip address flush router0", "ip address add $ROUTER/24 dev router0"];
-const NO_FORWARDING: Break = ["router", "sysctl -qw net.ipv4.ip_forward=0", "sysctl -qw net.ipv4.ip_forward=1"];
+const DEAD_ROUTER: Break = [
+  "router",
+  "ip address flush router0",
+  "ip address add $ROUTER/24 dev router0",
+];
+const NO_FORWARDING: Break = [
+  "router",
+  "sysctl -qw net.ipv4.ip_forward=0",
+  "sysctl -qw net.ipv4.ip_forward=1",
+];
 const NO_PINGS = rule("far", "INPUT -p icmp -j DROP");
 const BLACK_HOLE = rule("router", "FORWARD -m length --length 1401:65535 -j DROP");
 const policy = (rules: string): Break => [
@@ -65,12 +83,33 @@ describe("doctor", () => {
       [/^problem uplink: .*nothing beyond 192.0.2.1 answers/, ...NO_FORWARDING],
       [/^problem uplink: .*nothing beyond/, ...rule("router", "FORWARD -j REJECT")],
       [/^problem other firewalls: .*table inet own, chain c: policy drop/, ...policy("")],
-      [/^problem other firewalls: replies from eth0 .*policy drop/, ...policy("iifname cni0 accept; ct state new accept;")],
-      [/^problem host settings: .*no route from/, "node", "ip route del default", "ip route add default via $ROUTER"],
-      [/^problem uplink: the link eth0 is down/, "node", "ip link set eth0 down", "ip link set eth0 up; ip route add default via $ROUTER"],
-      [/^problem uplink: the qdisc of eth0/, "node", "tc qdisc add dev eth0 root tbf rate 8bit burst 1600 limit 99999; ping -qc 9 -i 0 -W 0.1 -s 1400 $ROUTER || true", "tc qdisc del dev eth0 root"],
+      [
+        /^problem other firewalls: replies from eth0 .*policy drop/,
+        ...policy("iifname cni0 accept; ct state new accept;"),
+      ],
+      [
+        /^problem host settings: .*no route from/,
+        "node",
+        "ip route del default",
+        "ip route add default via $ROUTER",
+      ],
+      [
+        /^problem uplink: the link eth0 is down/,
+        "node",
+        "ip link set eth0 down",
+        "ip link set eth0 up; ip route add default via $ROUTER",
+      ],
+      [
+        /^problem uplink: the qdisc of eth0/,
+        "node",
+        "tc qdisc add dev eth0 root tbf rate 8bit burst 1600 limit 99999; ping -qc 9 -i 0 -W 0.1 -s 1400 $ROUTER || true",
+        "tc qdisc del dev eth0 root",
+      ],
       [/^warning guest dns: .*does not answer queries/, ...rule("far", "INPUT -p udp -j DROP")],
-      [/^warning other firewalls: packets from cni0/, ...policy("ct state established accept; iifname eth0 accept; udp dport 53 accept;")],
+      [
+        /^warning other firewalls: packets from cni0/,
+        ...policy("ct state established accept; iifname eth0 accept; udp dport 53 accept;"),
+      ],
     ]),
   )("has one finding, %s", async (finding, ...cut) => {
     await stage(...cut);
@@ -82,7 +121,11 @@ describe("doctor", () => {
 
   const from = "doctor --no-cloud";
   test("a wrong entry for the router is deleted by the printed command", async () => {
-    await stage("node", `ip neighbour replace $ROUTER dev eth0 lladdr ${mac(77)} nud permanent`, "true");
+    await stage(
+      "node",
+      `ip neighbour replace $ROUTER dev eth0 lladdr ${mac(77)} nud permanent`,
+      "true",
+    );
     await followRemedy(lab.node, "uplink/wrong-router", { from });
   });
 
@@ -91,7 +134,8 @@ describe("doctor", () => {
     await followRemedy(lab.node, "other firewalls/accept", { from });
     expect(await lab.reaches(vm)).toBe(true);
     await lab.sh("ip route add $IP via 192.0.2.2", vm, lab.node.uplink);
-    const isOpen = async () => (await lab.node.uplink.attempt(["ping", "-c1", "-W0.5", vm.ip])).code === 0;
+    const isOpen = async () =>
+      (await lab.node.uplink.attempt(["ping", "-c1", "-W0.5", vm.ip])).code === 0;
     expect(await isOpen()).toBe(false);
     await followRemedy(lab.node, "other firewalls/accept-inbound", { from });
     await expect.poll(isOpen).toBe(true);
@@ -108,16 +152,37 @@ describe("doctor --traffic SUBJECT", () => {
 
   test.each(
     everyNth<[RegExp, ...Break]>(2, [
-      [/guest on tap-box does not answer ARP/, "vm", "ip -4 address flush eth0", `ip address add $IP/24 dev eth0; ${DEFAULT_ROUTE}`],
+      [
+        /guest on tap-box does not answer ARP/,
+        "vm",
+        "ip -4 address flush eth0",
+        `ip address add $IP/24 dev eth0; ${DEFAULT_ROUTE}`,
+      ],
       [/no route there through/, "vm", "ip route del default", DEFAULT_ROUTE],
       [/no route there through/, "pod", "ip route del default", DEFAULT_ROUTE],
-      [/not 198.51.100.10, so it has no route/, "vm", `ip route add blackhole ${FAR}`, `ip route del ${FAR}`],
-      [/^DNS query .*dropped in table ip filter.*dport 53/, ...rule("node", "FORWARD -s $IP -p udp --dport 53 -j DROP")],
+      [
+        /not 198.51.100.10, so it has no route/,
+        "vm",
+        `ip route add blackhole ${FAR}`,
+        `ip route del ${FAR}`,
+      ],
+      [
+        /^DNS query .*dropped in table ip filter.*dport 53/,
+        ...rule("node", "FORWARD -s $IP -p udp --dport 53 -j DROP"),
+      ],
       [/^DNS query .*no reply came/, ...rule("far", "INPUT -p udp -j DROP")],
       [/^DNS query .*nothing listens/, ...rule("far", "INPUT -p udp -j REJECT")],
       [/^ping of 1460 bytes: .*smaller MTU/, ...BLACK_HOLE],
-      [/router 192.0.2.1 does not answer ARP|192.0.2.1 does not answer ARP on eth0/, ...DEAD_ROUTER],
-      [/192.0.2.1 reports that it has no route/, "router", `ip route add throw ${FAR}`, `ip route del ${FAR}`],
+      [
+        /router 192.0.2.1 does not answer ARP|192.0.2.1 does not answer ARP on eth0/,
+        ...DEAD_ROUTER,
+      ],
+      [
+        /192.0.2.1 reports that it has no route/,
+        "router",
+        `ip route add throw ${FAR}`,
+        `ip route del ${FAR}`,
+      ],
       [
         /route 198.51.100.0\/28 of docker0 covers/,
         "node",
@@ -127,7 +192,8 @@ describe("doctor --traffic SUBJECT", () => {
     ]),
   )("names %s", async (cause, ...cut) => {
     await stage(...cut);
-    if (cut[1].includes("default")) expect(await lab.reaches(cut[0] === "pod" ? lab.pod : vm)).toBe(false);
+    if (cut[1].includes("default"))
+      expect(await lab.reaches(cut[0] === "pod" ? lab.pod : vm)).toBe(false);
     await expectFault(cause, cut[0] === "pod" ? "web" : "box");
   });
 
@@ -156,7 +222,12 @@ describe("doctor --traffic SUBJECT", () => {
       ["ARP; the guest ignores pings", ...rule("vm", "INPUT -p icmp -j DROP")],
       ["answers neither pings nor TCP", ...rule("vm", "INPUT -m conntrack --ctstate NEW -j DROP")],
       ["TCP of 1460 bytes", ...NO_PINGS],
-      ["ping of 1300 bytes", "router", `ip route add ${FAR} dev wan mtu lock 1300`, `ip route del ${FAR}`],
+      [
+        "ping of 1300 bytes",
+        "router",
+        `ip route add ${FAR} dev wan mtu lock 1300`,
+        `ip route del ${FAR}`,
+      ],
       [
         "ping of 1340 bytes",
         "router",
@@ -166,7 +237,13 @@ describe("doctor --traffic SUBJECT", () => {
     ]),
   )("raises no alarm, and shows: %s", async (shown, ...setting) => {
     await stage(...setting);
-    const { code, stdout } = await lab.node.tryCocoonNet("doctor", "--traffic", "box", "--to", SERVER);
+    const { code, stdout } = await lab.node.tryCocoonNet(
+      "doctor",
+      "--traffic",
+      "box",
+      "--to",
+      SERVER,
+    );
     expect(stdout).toContain(shown);
     expect(stdout).toMatch(/\nVerdict: no fault was found for box /);
     expect(code).toBe(0);
@@ -177,7 +254,10 @@ describe("doctor --traffic SUBJECT", () => {
     await using _ = vm.namespace.spawn(["bash", "-c", send]);
     const watch = async () => {
       const { code, rows } = await lab.trace("box", "--watch", "1.5");
-      return [code, ...[`${FAR_DNS}:53`, `${FAR}:514`].map((to) => rows.find((row) => row.to === to)?.result)];
+      return [
+        code,
+        ...[`${FAR_DNS}:53`, `${FAR}:514`].map((to) => rows.find((row) => row.to === to)?.result),
+      ];
     };
     expect(await watch()).toEqual([0, "passes", "skipped"]);
     await stage(...rule("far", "INPUT -p udp -j DROP"));

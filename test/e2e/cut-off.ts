@@ -24,14 +24,21 @@ export type Lab = Awaited<ReturnType<typeof startLab>>;
 export async function startLab(setting: ServingSetting = {}) {
   await using undo = new AsyncDisposableStack();
   const node = undo.use(
-    await startNode({ pool: { ...poolFile(), manageIptables: true, dnsServers: [FAR_DNS] }, ...setting }),
+    await startNode({
+      pool: { ...poolFile(), manageIptables: true, dnsServers: [FAR_DNS] },
+      ...setting,
+    }),
   );
   const listen =
     "net.createServer((s) => s.on('error', () => {})).listen(8080, () => console.log('up'))";
   const server = node.uplink.spawn([process.execPath, "-e", listen]);
   const { far } = undo.use(await namespaces("far"));
   await joinByVeth({ namespace: node.uplink, link: "wan" }, { namespace: far, link: "eth0" });
-  await node.uplink.exec(["sh", "-ec", "ip address add 198.51.100.1/24 dev wan; sysctl -qw net.ipv4.ip_forward=1"]);
+  await node.uplink.exec([
+    "sh",
+    "-ec",
+    "ip address add 198.51.100.1/24 dev wan; sysctl -qw net.ipv4.ip_forward=1",
+  ]);
   const addresses = `for ip in ${FAR} ${FAR_DNS}; do ip address add $ip/24 dev eth0; done`;
   await far.exec(["sh", "-ec", `${addresses}; ip route add default via 198.51.100.1`]);
   const farServer = far.spawn([process.execPath, "-e", listen]);
@@ -50,7 +57,9 @@ export async function startLab(setting: ServingSetting = {}) {
     port: result.interfaces.find(({ name }) => name.startsWith("veth"))?.name ?? "",
   };
   await waitFor(
-    () => [server, farServer].every((one) => one.stdout().includes("up")) && dns.stderr().includes("started"),
+    () =>
+      [server, farServer].every((one) => one.stdout().includes("up")) &&
+      dns.stderr().includes("started"),
     { what: "the servers" },
   );
   const kept = undo.move();

@@ -148,12 +148,16 @@ test("why shows the same facts for a name as for an address, with the port's sta
 test("a problem names its VM, and why shows it for the name, the MAC, the port and the address", async () => {
   const { vm, node } = lab;
   await lab.sh("ip link set $PORT nomaster");
-  await expect.poll(async () => (await node.status()).problems).toMatchObject([
-    { name: "db", mac: vm.mac, port: vm.port, what: expect.stringMatching(/^VM db: /) },
-  ]);
+  await expect
+    .poll(async () => (await node.status()).problems)
+    .toMatchObject([
+      { name: "db", mac: vm.mac, port: vm.port, what: expect.stringMatching(/^VM db /) },
+    ]);
   const { problems } = await node.status();
   for (const subject of ["db", vm.mac, vm.port, vm.ip])
-    expect(JSON.parse(await node.cocoonNet("why", subject, "-o", "json")).problems).toEqual(problems);
+    expect(JSON.parse(await node.cocoonNet("why", subject, "-o", "json")).problems).toEqual(
+      problems,
+    );
   await lab.sh("ip link set $PORT master cni0");
 });
 

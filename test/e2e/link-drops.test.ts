@@ -39,9 +39,16 @@ test("beside flannel's overlay, without a broker, and with strict rp_filter", as
 test("doctor --cluster uses the broker's list of peers", async () => {
   const peers = [{ node: "two", address: ROUTER_IP, blocks: ["10.94.1.0/24"] }];
   await using node = await startNode();
-  await writeFile(join(node.paths.state, "peers.json"), JSON.stringify({ ranges: ["10.94.0.0/16"], reserved: [], peers }));
+  await writeFile(
+    join(node.paths.state, "peers.json"),
+    JSON.stringify({ ranges: ["10.94.0.0/16"], reserved: [], peers }),
+  );
   await node.namespace.exec(["ip", "route", "add", "10.94.1.0/24", "via", ROUTER_IP]);
-  await node.uplink.exec(["sh", "-ec", `ip link set lo up; ip address add 10.94.1.1/32 dev lo; ip route add ${SUBNET} via ${NODE_IP}`]);
+  await node.uplink.exec([
+    "sh",
+    "-ec",
+    `ip link set lo up; ip address add 10.94.1.1/32 dev lo; ip route add ${SUBNET} via ${NODE_IP}`,
+  ]);
   expect(await results(node)).toEqual([0, "pod to two passes", "vm to two passes"]);
   await node.uplink.exec(["nft", SOURCE_CHECK]);
   expect(await results(node)).toEqual([7, "pod to two fails", "vm to two fails"]);

@@ -17,7 +17,10 @@ export async function startTapGuest(node: ServingNode, name: string, mac: string
   const copy = (from: typeof outer, to: typeof outer) => {
     for (let frame = from.receive(); frame !== undefined; frame = from.receive()) to.send(frame);
   };
-  const timer = setInterval(() => hypervisor.isPaused || (copy(outer, inner), copy(inner, outer)), 4);
+  const timer = setInterval(
+    () => hypervisor.isPaused || (copy(outer, inner), copy(inner, outer)),
+    4,
+  );
   undo.defer(() => clearInterval(timer));
   const client = undo.use(await bindGuest("udhcpc", { namespace, mac }, node.folder));
   const guest: Guest = { name, mac, namespace, port: outer.name, ip: await client.address() };

@@ -66,7 +66,13 @@ test.each([true, false])(
     await terminal.progress("waiting", () => vi.advanceTimersByTimeAsync(2_500));
     vi.useRealTimers();
     terminal.out(HOSTILE);
-    expect(text).toBe(isTTY ? ["", "waiting, 1 s", "waiting, 2 s", "vm\\u001b[2J\\u009b2J\\u202e\\u000d"].join("\r\u001b[K") : HOSTILE);
+    expect(text).toBe(
+      isTTY
+        ? ["", "waiting, 1 s", "waiting, 2 s", "vm\\u001b[2J\\u009b2J\\u202e\\u000d"].join(
+            "\r\u001b[K",
+          )
+        : HOSTILE,
+    );
   },
 );
 

@@ -112,10 +112,13 @@ test("a broken VM and a stopped one stand out, and a problem leads to its VM", a
   await node.namespace.exec(["ip", "link", "set", port, "nomaster"]);
   const { page, faults } = await openPage(browser, URL);
   await page.getByRole("link", { name: "Show db" }).click();
-  await expect.poll(() => page.locator("#details").innerText()).toMatch(/^db\s.*Problem\s+VM db: /s);
-  const shapes = () => Promise.all(ips.map((ip) => page.locator(`[title="${ip}"]`).getAttribute("class")));
+  await expect.poll(() => page.locator("#details").innerText()).toMatch(/^db\s.*Problem\s+VM db /s);
+  const shapes = () =>
+    Promise.all(ips.map((ip) => page.locator(`[title="${ip}"]`).getAttribute("class")));
   await expect.poll(shapes).toEqual(["cell vm", "cell broken", "cell stopped"]);
-  expect(await page.getByRole("table").innerText()).toMatch(/Kind\s+State.*VM\s+running.*VM\s+has a problem.*VM\s+gone/s);
+  expect(await page.getByRole("table").innerText()).toMatch(
+    /Kind\s+State.*VM\s+running.*VM\s+has a problem.*VM\s+gone/s,
+  );
   expect([...faults, ...(await audit(page, "broken"))]).toEqual([]);
 });
 

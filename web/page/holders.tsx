@@ -38,7 +38,7 @@ export function HolderTable({
               <th>Name</th>
               <th>Address</th>
               <th>Kind</th>
-{hasStates && <th>State</th>}
+              {hasStates && <th>State</th>}
               <th class="wide">{place}</th>
               <th class="wide">MAC</th>
               <th class="wide">Since</th>
@@ -57,7 +57,7 @@ export function HolderTable({
                   {row.ipv6 && <div class="mono quiet">{row.ipv6}</div>}
                 </td>
                 <td>{KIND_NAMES[row.kind]}</td>
-{hasStates && <td data-state={shownKind(row)}>{stateOf(row)}</td>}
+                {hasStates && <td data-state={shownKind(row)}>{stateOf(row)}</td>}
                 <td class="wide">{row.place}</td>
                 <td class="wide mono">{row.mac}</td>
                 <td class="wide">{timeText(row.since)}</td>

@@ -68,7 +68,11 @@ function Page(): VNode {
         {state === "locked" ? (
           <SignIn isWrong={token !== ""} onToken={setToken} />
         ) : (
-          <Health {...connection} find={query.find} select={(ip) => change({ ip, at: undefined })} />
+          <Health
+            {...connection}
+            find={query.find}
+            select={(ip) => change({ ip, at: undefined })}
+          />
         )}
         {view && <Content view={view} query={query} change={change} />}
       </main>

@@ -57,7 +57,10 @@ export function Health({
   );
 }
 
-function Problems({ problems, select }: Selecting & { readonly problems: readonly PageProblem[] }): VNode {
+function Problems({
+  problems,
+  select,
+}: Selecting & { readonly problems: readonly PageProblem[] }): VNode {
   return (
     <ol>
       {problems.map(({ what, why, next, holder }, index) => (

@@ -33,7 +33,8 @@ export async function answersArp(guest: RunningGuest, gateway: Gateway): Promise
     attempts: ATTEMPTS,
     patience: PATIENCE,
     requests: () => [{ sender: gateway, target: { ip: guest.ip } }],
-    received: ({ ip, port }) => void (isAnswered ||= ip === guest.ip && port === guest.port.ifindex),
+    received: ({ ip, port }) =>
+      void (isAnswered ||= ip === guest.ip && port === guest.port.ifindex),
     isDone: () => isAnswered,
   });
   return isAnswered;
@@ -52,7 +53,9 @@ export async function silentGuest(port: string, ip: Ip): Promise<Report> {
   const isRead = await poll(PATIENCE, async () =>
     (await read())?.stats64?.tx.packets === before.stats64?.tx.packets ? undefined : true,
   );
-  return isRead ? problemOf("path/guest-dead", { port, ip }) : problemOf("path/guest-stalled", { port });
+  return isRead
+    ? problemOf("path/guest-dead", { port, ip })
+    : problemOf("path/guest-stalled", { port });
 }
 
 /** The nft conditions that keep the replies of {@link askForRoute} on the node. */
@@ -70,7 +73,12 @@ export async function askForRoute(
   gateway: Gateway,
   source: Ip,
 ): Promise<Readonly<Record<keyof typeof PORTS, readonly string[]>>> {
-  const flows = ([[source, PORTS.far], [gateway.ip, PORTS.near]] as const).flatMap(([ip, port]) =>
+  const flows = (
+    [
+      [source, PORTS.far],
+      [gateway.ip, PORTS.near],
+    ] as const
+  ).flatMap(([ip, port]) =>
     ["icmp", "tcp"].map((protocol): Flow => ({
       from: { kind: "remote", ip },
       to: { kind: "guest", ip: guest.ip },
@@ -90,7 +98,8 @@ export async function askForRoute(
     return far.size > 0 || undefined;
   };
   for (let attempt = 0; attempt < ATTEMPTS && isRouted() === undefined; attempt++) {
-    for (const flow of flows) sendFrame(fd, guest.port.ifindex, frameOf(flow, gateway.mac, guest.mac));
+    for (const flow of flows)
+      sendFrame(fd, guest.port.ifindex, frameOf(flow, gateway.mac, guest.mac));
     await poll(PATIENCE, isRouted);
   }
   return { far: [...far], near: [...near] };

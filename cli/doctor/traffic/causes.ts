@@ -70,7 +70,8 @@ export async function findCause(flow: Flow, seen: Observation, peer?: PeerGatewa
     lost.to.kind === "remote" &&
     ipFamily(flow.to.ip) === 4 &&
     (await coveringBridge(route, seen.links));
-  if (covered) return { ...covered, why: `inferred: ${covered.why}`, isInferred: true, isOurs: false };
+  if (covered)
+    return { ...covered, why: `inferred: ${covered.why}`, isInferred: true, isOurs: false };
   // Our guards drop a frame that the host has misdirected.
   const misled =
     drop?.table.startsWith("bridge cocoon-net") === true &&

@@ -8,11 +8,23 @@ import type { Report } from "#core/problems/row.ts";
 import { problemOf } from "#core/problems/table.ts";
 import { type Gateway, answersArp, askForRoute, silentGuest } from "./ask-guest.ts";
 import { filterPath, findCause, routeOf } from "./causes.ts";
-import { type GuestNetwork, OUTSIDE_IPV6, type Probe, type SizeProbes, probesOf } from "./guest-probes.ts";
+import {
+  type GuestNetwork,
+  OUTSIDE_IPV6,
+  type Probe,
+  type SizeProbes,
+  probesOf,
+} from "./guest-probes.ts";
 import { type Sender, openSender } from "./guest-sender.ts";
 import { type Journey, type Observation, journeyOf } from "./journey.ts";
 import { dnsCodeName, isDnsAnswer } from "./packet.ts";
-import { type PathFinding, faultFinding, pathFinding, untested, withSteps } from "./path-finding.ts";
+import {
+  type PathFinding,
+  faultFinding,
+  pathFinding,
+  untested,
+  withSteps,
+} from "./path-finding.ts";
 import { describeExchange } from "./paths.ts";
 import type { RunningGuest } from "./running-guest.ts";
 import { portState, untracedRule } from "./suspects.ts";
@@ -50,7 +62,8 @@ export async function checkGuest(
       if (finding.result !== "passes" || probe.names.family === 6) return [finding];
       if (probe.from.kind === "node") return [finding, await checkRoute(test)];
       if (probe.names.to !== "target") return [finding];
-      const mss = journeyOf(seen, probe, true).seen.findLast(({ headers }) => headers.mss)?.headers.mss;
+      const mss = journeyOf(seen, probe, true).seen.findLast(({ headers }) => headers.mss)?.headers
+        .mss;
       const size = Math.min(bridge.mtu, (mss ?? Infinity) + HEADER_BYTES);
       return [finding, await checkSize(sized, Math.max(size, LEAST_MTU), test)];
     }),
@@ -73,7 +86,8 @@ function withSpareDns(rows: readonly PathFinding[]): readonly PathFinding[] {
 /** The other probes do not use the guest's routes. */
 async function checkRoute({ guest, network, gateway }: GuestTest): Promise<PathFinding> {
   const { target, bridge } = network;
-  const exit = target && (await lookUpRoute({ from: guest.ip, to: target.ip, entry: bridge.ifname })).exit;
+  const exit =
+    target && (await lookUpRoute({ from: guest.ip, to: target.ip, entry: bridge.ifname })).exit;
   // A guest reaches its neighbours and the node without a default route.
   const source = target !== undefined && exit && exit !== bridge.ifname ? target.ip : OUTSIDE;
   const names = { from: guest.ip, to: "gateway" };
@@ -81,9 +95,13 @@ async function checkRoute({ guest, network, gateway }: GuestTest): Promise<PathF
   const { far, near } = await askForRoute(guest, gateway, source);
   if (far.length > 0) return pathFinding(names, "passes", `${what} to other hosts`);
   if (near.length === 0) return untested(names, `${what}: the guest answers neither pings nor TCP`);
-  if (network.hasOtherLinks) return untested(names, `${what}: the guest may use another of its interfaces`);
+  if (network.hasOtherLinks)
+    return untested(names, `${what}: the guest may use another of its interfaces`);
   const key = near.includes("tcp") ? "path/guest-route" : "path/guest-route-unsure";
-  const fault = problemOf(key, { source: source === OUTSIDE ? "other hosts" : source, gateway: gateway.ip });
+  const fault = problemOf(key, {
+    source: source === OUTSIDE ? "other hosts" : source,
+    gateway: gateway.ip,
+  });
   return faultFinding(names, what, inferred(fault));
 }
 
@@ -128,7 +146,11 @@ async function judge(probe: Probe, test: GuestTest, seen: Observation): Promise<
     return done(
       fault
         ? faultFinding(names, what, inferred(fault))
-        : pathFinding(names, "passes", `${what}, up to the node's exit; the test held it back there`),
+        : pathFinding(
+            names,
+            "passes",
+            `${what}, up to the node's exit; the test held it back there`,
+          ),
     );
   }
   const isRefused = reply.seen.some(({ headers }) => headers.isReset === true);
@@ -139,7 +161,9 @@ async function judge(probe: Probe, test: GuestTest, seen: Observation): Promise<
   const code = reply.seen.at(-1)?.headers.dnsCode ?? 0;
   // The node has found the target's name, so the VM's server must find it too.
   if (isAnswered && (test.network.hostName === undefined ? !isDnsAnswer(code) : code !== 0))
-    return done(faultFinding(names, what, problemOf("path/dns-error", { code: dnsCodeName(code) })));
+    return done(
+      faultFinding(names, what, problemOf("path/dns-error", { code: dnsCodeName(code) })),
+    );
   // A reset is an answer to a padded SYN.
   if (isAnswered && (!isRefused || probe.size !== undefined))
     return done(pathFinding(names, "passes", what));

@@ -2,10 +2,9 @@
 
 import type { ApiClient } from "#api/client.ts";
 import { readLinks } from "#broker/linux/link-facts.ts";
-import { dnsServersOf } from "#broker/setup/host-resolvers.ts";
 import { gatewayOf, managesIptables, readServedPool } from "#broker/setup/node-pool.ts";
 import type { Config } from "#config/load.ts";
-import { ip as toIp, ipFamily, parseIp } from "#core/address/address.ts";
+import { type Ip, ip as toIp, ipFamily, parseIp } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
 import { shellWord } from "#core/shell-word.ts";
 import { checkGuest } from "./check-guest.ts";
@@ -22,6 +21,7 @@ export interface SubjectTest {
   readonly to?: string | undefined;
   /** Seconds. */
   readonly watch?: number | undefined;
+  readonly dnsServers: readonly Ip[];
   readonly signal: AbortSignal;
 }
 
@@ -35,9 +35,8 @@ export async function checkSubject(
     throw new BrokerError("invalid-request", "a subject is tested towards an IPv4 server only", {
       hint: `to test from temporary guests: cocoon-net doctor --to ${shellWord(test.to ?? "")}`,
     });
-  const [status, settings, file, links] = await Promise.all([
+  const [status, file, links] = await Promise.all([
     client.status(),
-    client.settings(),
     readServedPool(config.poolFile),
     readLinks(),
   ]);
@@ -59,7 +58,7 @@ export async function checkSubject(
       twins: own && router && { guest: own, gateway: router },
       target,
       usesNat: managesIptables(file, config),
-      dnsServers: dnsServersOf(settings.find(({ key }) => key === "dns")?.value.split(" ") ?? []),
+      dnsServers: test.dnsServers,
       hostName: /^(.*[a-z].*):\d+$/i.exec(test.to ?? "")?.[1],
       // Such a guest may have its default route on another interface.
       hasOtherLinks: guests.length > 1 || (guest.ifname ?? "eth0") !== "eth0",

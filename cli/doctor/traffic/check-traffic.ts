@@ -236,9 +236,13 @@ export async function resolveTarget(text: string): Promise<Remote> {
   const looking = lookup(host, 4).catch(() => undefined);
   const found = await within(2 * SECOND, looking, () => undefined);
   if (found === undefined)
-    throw new BrokerError("invalid-request", `--to ${text}: the node finds no IPv4 address for ${host}`, {
-      hint: "check the name, or give the server's address; cocoon-net doctor tests the uplink and DNS",
-    });
+    throw new BrokerError(
+      "invalid-request",
+      `--to ${text}: the node finds no IPv4 address for ${host}`,
+      {
+        hint: "check the name, or give the server's address; cocoon-net doctor tests the uplink and DNS",
+      },
+    );
   if (/^(?:0|127)\./.test(found.address))
     throw refuse("a probe would reach only itself at this address");
   return { ip: toIp(found.address), port: Number(port) };

@@ -50,9 +50,14 @@ export async function openSender(
     `ip daddr ${OUTSIDE}`,
     `ip6 daddr ${OUTSIDE_IPV6}`,
     ...(target === undefined ? [] : routeReplies(target.ip)),
-    ...probes.filter(({ isHeld }) => isHeld).map(({ port }) => `ip id ${port} tcp sequence ${SEQUENCE}`),
+    ...probes
+      .filter(({ isHeld }) => isHeld)
+      .map(({ port }) => `ip id ${port} tcp sequence ${SEQUENCE}`),
   ];
-  const marks = [...probes.flatMap(marksOf), ...probes.filter(({ isInjected }) => isInjected).map(errorMark)];
+  const marks = [
+    ...probes.flatMap(marksOf),
+    ...probes.filter(({ isInjected }) => isInjected).map(errorMark),
+  ];
   const entries = [guest.port.ifname, ...(uplink === undefined ? [] : [uplink])];
   const trace = undo.use(await startTrace({ marks, entries, held }));
   const injectorOf = ({ from, isHeld, names }: Probe): Injector | Error | undefined => {
@@ -68,7 +73,8 @@ export async function openSender(
     const injector = injectorOf(probe);
     const own = { namespace: nodeNamespace, ip: probe.from.ip, mtu: bridge.mtu };
     const to = probe.from.kind === "guest" ? parseMac(bridge.address ?? "") : undefined;
-    if (injector === undefined) await exchange(own, probe.to, { protocol: "icmp", port: probe.port }, 0);
+    if (injector === undefined)
+      await exchange(own, probe.to, { protocol: "icmp", port: probe.port }, 0);
     else if (!(injector instanceof Error)) injector.send(probe, to, flag);
   }
   const look = (): Observation => observe(trace, bridge.ifname);
@@ -79,7 +85,9 @@ export async function openSender(
     for (const attempt of [0, 1]) {
       const open = unfinished(look());
       if (open.length === 0) break;
-      const limit = Math.max(...open.map(({ names }) => LIMITS[names.to]?.[attempt] ?? LOCAL_LIMIT));
+      const limit = Math.max(
+        ...open.map(({ names }) => LIMITS[names.to]?.[attempt] ?? LOCAL_LIMIT),
+      );
       await Promise.all(open.map((probe) => sendOne(probe)));
       await poll(limit, () => unfinished(look()).length === 0 || undefined);
       await trace.settle();

@@ -68,7 +68,12 @@ export async function openInjector(link: string, mac: Mac): Promise<Injector> {
 }
 
 /** The request of an IP flow, from one MAC to another. */
-export function frameOf(flow: Flow, from: Mac, to: Mac, flag: keyof typeof TCP_FLAGS = "syn"): Buffer {
+export function frameOf(
+  flow: Flow,
+  from: Mac,
+  to: Mac,
+  flag: keyof typeof TCP_FLAGS = "syn",
+): Buffer {
   const type = Buffer.of(ETHER_TYPES.ip >> 8, 0);
   const ping = Buffer.of(ECHO[6].request, 0, 0, 0, flow.port >> 8, flow.port, 0, 0);
   return ipFamily(flow.from.ip) === 6
@@ -84,7 +89,9 @@ export function sendFrame(fd: number, link: number, frame: Buffer): void {
 /** A ping (RFC 792), a UDP datagram, or a TCP segment (RFC 9293). Zeros pad it to its size. */
 function datagram(flow: Flow, flag: keyof typeof TCP_FLAGS): Buffer {
   const { from, to, protocol, port, serverPort, payload } = flow;
-  const size = payload ? HEADERS_SIZE + payload.length : ((flag === "syn" ? flow.size : undefined) ?? 40);
+  const size = payload
+    ? HEADERS_SIZE + payload.length
+    : ((flag === "syn" ? flow.size : undefined) ?? 40);
   const bytes = Buffer.alloc(size);
   const body = bytes.subarray(20);
   const ends = { source: ipv4ToUint(from.ip), destination: ipv4ToUint(to.ip) };

@@ -75,7 +75,12 @@ export function marksOf({ protocol, port, from }: Flow): readonly Mark[] {
 }
 
 /** An ICMP error quotes the request's IP header after 28 bytes. Put these marks last: a filter gives up on a shorter packet. */
-export const errorMark = ({ port }: Flow): Mark => ({ type: "ip", offset: 32, bytes: 2, value: port });
+export const errorMark = ({ port }: Flow): Mark => ({
+  type: "ip",
+  offset: 32,
+  bytes: 2,
+  value: port,
+});
 
 /** Marks the packets from the address and those to it. */
 export const addressMarks = (type: "ip" | "arp", ip: Ip): readonly Mark[] =>

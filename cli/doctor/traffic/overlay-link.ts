@@ -36,18 +36,25 @@ export async function overlayPeers(): Promise<readonly PeerGateway[]> {
 }
 
 /** Pings each node's pod address past the overlay. The request has a pod address as its destination, and the reply as its source. */
-export async function checkOverlayLink(all: readonly PeerGateway[]): Promise<readonly PathFinding[]> {
+export async function checkOverlayLink(
+  all: readonly PeerGateway[],
+): Promise<readonly PathFinding[]> {
   const { gateways, skipped } = someNodes(all, all.length);
   // With strict rp_filter, the kernel drops the reply before a socket gets it.
   using capture = openCapture(gateways.flatMap(({ ip }) => addressMarks("ip", ip)));
   const tests = await Promise.all(gateways.map(async (peer) => ({ peer, isUp: await ping(peer) })));
   const direct = new Set(
-    (await readLinks()).filter(({ linkinfo }) => linkinfo?.info_kind !== "vxlan").map(({ ifindex }) => ifindex),
+    (await readLinks())
+      .filter(({ linkinfo }) => linkinfo?.info_kind !== "vxlan")
+      .map(({ ifindex }) => ifindex),
   );
   const answered = new Set(
     capture
       .read()
-      .filter(({ link, isLeaving, headers }) => !isLeaving && direct.has(link) && headers.protocol === "icmp")
+      .filter(
+        ({ link, isLeaving, headers }) =>
+          !isLeaving && direct.has(link) && headers.protocol === "icmp",
+      )
       .map(({ headers }) => headers.source),
   );
   const rows = tests.map(({ peer, isUp }) => {

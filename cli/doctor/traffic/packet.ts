@@ -121,7 +121,8 @@ function errorIn(icmp: Buffer, sender: string): IcmpError | undefined {
   const [type, code = 0] = icmp;
   if (type !== UNREACHABLE && type !== TIME_EXCEEDED) return undefined;
   const id = icmp.readUInt16BE(12);
-  if (type === TIME_EXCEEDED) return { sender, id, meaning: "the TTL ran out, as in a routing loop" };
+  if (type === TIME_EXCEEDED)
+    return { sender, id, meaning: "the TTL ran out, as in a routing loop" };
   const meaning = UNREACHABLE_CODES[code] ?? "a firewall or a routing rule prohibits it";
   return { sender, id, meaning, mtu: code === TOO_LARGE ? icmp.readUInt16BE(6) : undefined };
 }

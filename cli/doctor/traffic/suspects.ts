@@ -1,6 +1,11 @@
 // Reads what may have stopped a packet that no traced rule dropped. Each suspect returns the fault, or undefined.
 
-import { OUTSIDE, type Path as FilterPath, describeDrop, remedyFor } from "#broker/firewall/paths.ts";
+import {
+  OUTSIDE,
+  type Path as FilterPath,
+  describeDrop,
+  remedyFor,
+} from "#broker/firewall/paths.ts";
 import { type Route, lookUpRoute, routeFault, spanningTree } from "#broker/linux/host-settings.ts";
 import { type LinkFacts, linesFrom } from "#broker/linux/link-facts.ts";
 import { linkState } from "#broker/linux/link-faults.ts";
@@ -86,7 +91,11 @@ export async function coveringBridge(route: Route, links: readonly LinkFacts[]):
   const isUplink = (await lookUpRoute({ from, to: OUTSIDE, entry })).exit === exit;
   if (isUplink || (await askNeighbour(link, to)) !== undefined) return undefined;
   const routes = await linesFrom("ip", "-4", "route", "show", "match", to, "dev", link.ifname);
-  return problemOf("path/covered", { to, link: link.ifname, range: routes.at(-1)?.split(" ")[0] ?? to });
+  return problemOf("path/covered", {
+    to,
+    link: link.ifname,
+    range: routes.at(-1)?.split(" ")[0] ?? to,
+  });
 }
 
 export async function wrongRoute(route: Route, { to }: Journey, bridge: string): Suspicion {

@@ -15,7 +15,13 @@ import {
   observe,
 } from "./journey.ts";
 import { DNS_PORT, type Headers, dnsCodeName, isDnsAnswer } from "./packet.ts";
-import { type PathFinding, faultFinding, pathFinding, untested, withSteps } from "./path-finding.ts";
+import {
+  type PathFinding,
+  faultFinding,
+  pathFinding,
+  untested,
+  withSteps,
+} from "./path-finding.ts";
 import type { RunningGuest } from "./running-guest.ts";
 import { poll } from "./socket.ts";
 import { portState } from "./suspects.ts";
@@ -59,9 +65,14 @@ export async function watchGuest(
     ([, a], [, b]) => b.length - a.length,
   );
   await sleep(GRACE);
-  const queries = groups.slice(0, MAX_ROWS).filter(([, [first]]) => first && isQuery(first.headers));
-  await poll(DNS_GRACE, () =>
-    queries.every(([, some]) => answersTo(some, guest, trace.sightings()).length > 0) || undefined,
+  const queries = groups
+    .slice(0, MAX_ROWS)
+    .filter(([, [first]]) => first && isQuery(first.headers));
+  await poll(
+    DNS_GRACE,
+    () =>
+      queries.every(([, some]) => answersTo(some, guest, trace.sightings()).length > 0) ||
+      undefined,
   );
   await trace.settle();
   const seen = observe(trace, bridge.ifname);
@@ -91,8 +102,14 @@ const isQuery = ({ protocol, destinationPort }: Headers): boolean =>
   protocol === "udp" && destinationPort === DNS_PORT;
 
 /** The packets that reached the guest's port in answer to these. The packet socket sees all, and the trace only samples. */
-function answersTo(sent: readonly Sighting[], guest: RunningGuest, all: readonly Sighting[]): readonly Headers[] {
-  const asked = new Set(sent.map(({ headers: one }) => `${one.protocol} ${one.destination} ${one.sourcePort}`));
+function answersTo(
+  sent: readonly Sighting[],
+  guest: RunningGuest,
+  all: readonly Sighting[],
+): readonly Headers[] {
+  const asked = new Set(
+    sent.map(({ headers: one }) => `${one.protocol} ${one.destination} ${one.sourcePort}`),
+  );
   return all
     .filter(({ kind, place }) => kind === "out" && place === guest.port.ifname)
     .map(({ headers }) => headers)
