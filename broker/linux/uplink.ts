@@ -10,7 +10,7 @@ import type { Route } from "./host-settings.ts";
 import { answersPing, sendEchoes } from "./icmp-echo.ts";
 import { type LinkFacts, linesFrom } from "./link-facts.ts";
 import { linkState, stalled } from "./link-faults.ts";
-import { scanArp } from "./packets/arp-scan.ts";
+import { scanArp } from "#broker/linux/packets/arp-scan.ts";
 
 const ARP_ATTEMPTS = 3;
 const ARP_PATIENCE: Millis = 400;
