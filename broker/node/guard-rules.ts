@@ -23,6 +23,7 @@ import {
   DISCOVERY,
   IPV6_ENTRY,
   LINK_LOCAL,
+  OWN_PROBES,
   discoveryChains,
   linkRules,
   routerChains,
@@ -103,7 +104,7 @@ export function guardText(
 
 function requestChains(rules: GuardRules): readonly string[] {
   const { rate, groups, ruleIsolation, grants, ipv6Prefix } = rules;
-  const chains: string[] = [];
+  const chains = [...OWN_PROBES];
   const limit = (set: string): string[] =>
     rate === undefined
       ? []

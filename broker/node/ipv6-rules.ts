@@ -1,7 +1,7 @@
 // The nftables rules that have no counterpart in IPv4: neighbour discovery (RFC 4861), link-local addresses and extension headers.
 
 import { parsePrefix } from "#core/address/prefix.ts";
-import { chain, perPort } from "./rule-text.ts";
+import { chain, hook, perPort } from "./rule-text.ts";
 
 /** Without it, nft matches the EtherType of the frame, and misses IPv6 behind a VLAN tag. */
 const IPV6 = "meta protocol ip6";
@@ -25,6 +25,18 @@ export const TARGET = { name: "icmpv6 taddr", offset: "@th,64,128" } as const;
 
 /** For the base chain of the request table. */
 export const IPV6_ENTRY = "meta protocol != ip goto ipv6";
+
+/**
+ * A port in hairpin mode gets its own multicasts back. A guest without the nonce of RFC 7527 takes its own probe for a rival's, and
+ * turns IPv6 off. nft cannot compare two fields, so the set pairs the port with itself. This is needed before a prefix is added too.
+ */
+export const OWN_PROBES: readonly string[] = [
+  "  set probing { type ifname . ifname; size 8192; flags dynamic,timeout; timeout 1m; }",
+  chain("own_probes", [
+    hook("forward", -365),
+    "ip6 saddr :: icmpv6 type nd-neighbor-solicit update @probing { iifname . iifname } iifname . oifname @probing drop",
+  ]),
+];
 
 /** Only the node is a router. `log` hands a frame to the broker, and `limit` holds the rules that stop a flood. */
 export function routerChains(
