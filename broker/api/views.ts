@@ -3,7 +3,7 @@
 import { assignedNameOf } from "#core/ledger/lease-name.ts";
 import { type Ip, type Mac, ip as toIp, ipFamily, ipToNumber } from "#core/address/address.ts";
 import { countCooling, countQuarantined, isHandedOver } from "#core/ledger/handed-over.ts";
-import { isServed, leasePoolOf } from "#core/ledger/static-hosts.ts";
+import { STATIC_POOL, isServed, leasePoolOf } from "#core/ledger/static-hosts.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { type Lease, type Owner, describeOwner, dhcp6End } from "#core/ledger/lease.ts";
 import { availableIn, idleReservations } from "#core/decide/capacity.ts";
@@ -11,7 +11,7 @@ import { describeReservation } from "#core/ledger/reservations.ts";
 import { describeLessee, isFloating, isOfGroup } from "#core/ledger/static-lease.ts";
 import { type VmState, vmNameOf } from "#core/ledger/vm.ts";
 import type { Offer } from "#core/ledger/offers.ts";
-import { isOfPool, poolSize } from "#core/space/pool.ts";
+import { NODE_POOL, isOfPool, poolSize } from "#core/space/pool.ts";
 import { containsIp, formatPrefix, prefixLast } from "#core/address/prefix.ts";
 import { type Twins, twinBits, twinOf } from "#core/address/twin.ts";
 import type { Pool } from "#core/address/range.ts";
@@ -183,13 +183,18 @@ export function withTwin<Answer extends Pick<AddressAnswer, "ip" | "lease">>(
   answer: Answer,
 ): Answer {
   const ip = toIp(answer.ip);
-  if (twins === undefined || ipFamily(ip) !== 4) return answer;
+  if (twins === undefined || ipFamily(ip) !== 4 || twins.lacking?.has(ip) === true) return answer;
+  // A network with its own ranges gets no twins.
+  if (isOfOwnRanges(answer) || isOfOwnRanges(answer.lease)) return answer;
   // Behind a long prefix, the twin of a foreign address would be that of one of ours.
   if (!twins.ranges.some((range) => containsIp(range, ip)) && twinBits(twins.prefix) < 32)
     return answer;
   const ipv6 = twinOf(twins.prefix, ip);
   return { ...answer, ipv6, ...(answer.lease && { lease: { ...answer.lease, ipv6 } }) };
 }
+
+const isOfOwnRanges = (view: object | undefined): boolean =>
+  view !== undefined && "pool" in view && view.pool !== NODE_POOL && view.pool !== STATIC_POOL;
 
 function exclusion(ledger: Ledger, pool: Pool, ip: Ip): string {
   for (const { gateway, subnet } of pool.sets.flat()) {
