@@ -30,7 +30,7 @@ const SETTINGS = {
 const NOT_ON_LINK = 4;
 const twin = (ipv4: string) => twinOf(PREFIX, ip(ipv4));
 
-async function dualNode() {
+async function dualNode(isMoving = (): boolean => false) {
   const node = await vmNode();
   const { vms, ledger, kernel, leasing } = node;
   const tally = new Tally(() => undefined);
@@ -41,6 +41,7 @@ async function dualNode() {
   const server = new Dhcp6Server({
     leasing: vms,
     addressOf: (one) => addressOfGuest(ledger, pool(), one),
+    isMoving,
     send: (_client, datagram) => replies.push(datagram),
     tally,
     now: () => leasing.moment().now,
@@ -200,6 +201,14 @@ test("Confirm and Rebind take a free address, and never another VM's", async () 
   expect(heldBy(2)).toBeUndefined();
   const reply = await six(2, "rebind", { addresses });
   expect(reply?.addresses).toEqual({ [twin(heldBy(2) ?? "")]: SECONDS, [twin(address(4))]: 0 });
+});
+
+test("a VM whose address is on another node gets no answer and no second lease", async () => {
+  const { six, rapid, heldBy, ledger } = await dualNode(() => true);
+  for (const type of ["renew", "rebind", "confirm"] as const)
+    expect(await six(1, type, { addresses: [twin("10.9.1.4")] })).toBeUndefined();
+  expect([heldBy(1), ledger.offers.of(mac(1))]).toEqual([undefined, undefined]);
+  expect(Object.keys((await rapid(2))?.addresses ?? {})).toEqual([twin(heldBy(2) ?? "")]);
 });
 
 test("settings need no lease, prefixes are refused, and every drop is counted", async () => {

@@ -3,11 +3,12 @@
 import { beforeAll, test } from "vitest";
 import { enterFreshNamespace } from "#test/kit/fresh-namespace.ts";
 import { testSeed } from "#test/kit/seed.ts";
-import { everyPair, runScenario } from "#test/traffic/scenario.ts";
+import { everyPair, prefixChanges, runScenario } from "#test/traffic/scenario.ts";
 
 // A probe that missed its namespace must reach nothing.
 beforeAll(enterFreshNamespace);
 
-test.concurrent.for(everyPair(testSeed()).map((one) => [one.name, one] as const))("%s", ([, one]) =>
+const rows = [...everyPair(testSeed()), ...prefixChanges(testSeed())];
+test.concurrent.for(rows.map((one) => [one.name, one] as const))("%s", ([, one]) =>
   runScenario(one),
 );

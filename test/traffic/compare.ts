@@ -29,7 +29,7 @@ async function send(lab: Lab, paths: readonly Path[]): Promise<Result[]> {
   const probes = paths.map((path) => ({
     path,
     expected: expectationOf(path, lab.situation),
-    probe: startProbe(path, lab.station(path.from), lab.station(path.to)),
+    probe: startProbe(path, lab.station(path.from), lab.station(path.to), lab.situation.prefix),
   }));
   const awaited = probes.filter(({ expected }) => passes(expected.outcome));
   let missing = awaited.length;

@@ -74,8 +74,11 @@ async function reuse(lab: Lab, end: End): Promise<void> {
   });
   if (masqueraded === undefined) return lab.replaceGuest(end);
   const { to } = masqueraded;
-  // A node with a prefix has the flow in IPv6.
-  const [address, any] = lab.situation.ipv6 ? [inIpv6(to.address), "::"] : [to.address, undefined];
+  // A node with a private prefix has the flow in IPv6. With a global one, the outside host may send to any holder.
+  const [address, any] =
+    lab.situation.ipv6 && !lab.situation.prefix?.isGlobal
+      ? [inIpv6(to.address), "::"]
+      : [to.address, undefined];
   await using outside = udpSocket(lab.station(to).namespace, 0, address);
   await once(outside, "listening");
   let flow: { port: number; address: string } | undefined;

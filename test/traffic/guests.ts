@@ -12,7 +12,7 @@ import { enterNamespace } from "#test/kit/fresh-namespace.ts";
 import { type NetworkNamespace, namespaces } from "#test/kit/namespaces.ts";
 import type { Node } from "#test/kit/node.ts";
 import { GUEST_CONFLIST } from "#test/kit/serving-node.ts";
-import { ipv6OfVm } from "./ipv6.ts";
+import { type Prefix, ipv6OfVm } from "./ipv6.ts";
 import { type Station, openStation } from "./probes.ts";
 import {
   BRIDGE,
@@ -57,7 +57,12 @@ let reserving = Promise.resolve();
 export async function startGuest(
   node: Node,
   end: End,
-  { mac, hostPorts, ipv6 = false }: { mac: string | undefined; hostPorts: boolean; ipv6?: boolean },
+  {
+    mac,
+    hostPorts,
+    ipv6 = false,
+    prefix,
+  }: { mac: string | undefined; hostPorts: boolean; ipv6?: boolean; prefix?: Prefix | undefined },
 ): Promise<Guest> {
   await using undo = new AsyncDisposableStack();
   const { guest } = undo.use(await namespaces("guest"));
@@ -75,7 +80,7 @@ export async function startGuest(
   const result = end.kind === "tap" ? undefined : await addPod(node, pod);
   if (mac !== undefined) await shell(guest, `ip link set eth0 address ${mac}`);
   if (end.kind !== "pod") await configureVm(undo, node, guest, end, id);
-  if (end.kind !== "pod" && ipv6) await shell(guest, ipv6OfVm(end));
+  if (end.kind !== "pod" && ipv6) await shell(guest, ipv6OfVm(end, prefix));
   // The short ARP timers only shorten the wait after a changed setting.
   const link = await shell(
     guest,

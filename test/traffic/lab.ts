@@ -9,7 +9,7 @@ import { type Node, layOutNode } from "#test/kit/node.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
 import { type Guest, shell, startGuest } from "./guests.ts";
 import { DNAT_RULES } from "./hosts.ts";
-import { IPV6_PREFIX, inIpv6, ipv6Rules } from "./ipv6.ts";
+import { PRIVATE, flagsOf, inIpv6, ipv6Rules } from "./ipv6.ts";
 import type { Situation } from "./model.ts";
 import type { Station } from "./probes.ts";
 import {
@@ -71,7 +71,9 @@ export class Lab implements AsyncDisposable {
 
   /** Runs a script of iptables commands, and with a prefix also its IPv6 form. */
   runForFamilies(script: string): Promise<string> {
-    return this.run(this.situation.ipv6 ? `${script}\n${ipv6Rules(script)}` : script);
+    return this.run(
+      this.situation.ipv6 ? `${script}\n${ipv6Rules(script, this.situation.prefix)}` : script,
+    );
   }
 
   /** An address or range in each family of the node. */
@@ -112,7 +114,7 @@ export class Lab implements AsyncDisposable {
       ...(settings.dropTo
         ? this.#inFamilies(rangeOf(settings.dropTo)).map((range) => `--drop-cidr=${range}`)
         : []),
-      ...(this.situation.ipv6 ? ["--ipv6-prefix", IPV6_PREFIX] : []),
+      ...(this.situation.ipv6 ? flagsOf(this.situation.prefix ?? PRIVATE) : []),
       ...(settings.dropInternalAccess ? ["--drop-internal-access"] : []),
     );
   }
@@ -139,6 +141,7 @@ export class Lab implements AsyncDisposable {
           mac: this.#macs.get(end),
           hostPorts,
           ipv6: this.situation.ipv6,
+          prefix: this.situation.prefix,
         }),
       );
       guests.set(end, guest);

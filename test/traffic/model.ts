@@ -1,11 +1,13 @@
 // What the manual promises for a path: whether it passes, and which source address arrives. It knows none of our rules.
 
 import type { Host } from "./hosts.ts";
+import type { Prefix } from "./ipv6.ts";
 import {
   type End,
   GATEWAY,
   METADATA,
   NODE,
+  OTHER_VETH,
   PLAIN_TAP,
   type Path,
   REMOTE,
@@ -23,6 +25,8 @@ export type Situation = {
   readonly settings: Settings;
   /** The node has an IPv6 prefix, and the host has its links and rules in both families. */
   readonly ipv6: boolean;
+  /** The private one when absent. */
+  readonly prefix?: Prefix | undefined;
   /** A flush has removed the rules of the portmap plugin. */
   readonly portmapLost?: boolean;
 };
@@ -94,8 +98,14 @@ export function expectationOf(path: Path, situation: Situation): Expectation {
     return { outcome: "dropped", blockedBy: host.operatorDrops };
   const matchesRule = from === TAP && to === PLAIN_TAP && way !== "broadcast" && !withPrefix;
   if (host.operatorDrops && matchesRule && filtered) return { outcome: "dropped" };
+  // A forwarded port stays open, and so does a VM for which the operator has an ACCEPT rule.
+  const isOpened =
+    translated || (host.operatorDrops !== undefined && to === OTHER_VETH && way === "direct");
+  if (family === 6 && situation.prefix?.isClosed && from.kind === "outside" && !isOpened)
+    return { outcome: "dropped" };
   // We accept only replies from an interface that is not the primary one.
-  if (host.vpn && from === REMOTE) return { outcome: "dropped" };
+  const passesVpn = family === 6 && situation.prefix?.isClosed === true && translated;
+  if (host.vpn && from === REMOTE && !passesVpn) return { outcome: "dropped" };
 
   if (way === "forwarded port" && to.kind === "pod" && situation.portmapLost)
     return { outcome: passes, unless: /portmap|host ports/ };
@@ -110,13 +120,14 @@ export function expectationOf(path: Path, situation: Situation): Expectation {
   return { outcome: passes };
 }
 
-function sourceOf(path: Path, { host, settings }: Situation): string {
-  const { from, to, way } = path;
+function sourceOf(path: Path, { host, settings, prefix }: Situation): string {
+  const { from, to, way, family } = path;
+  const isRouted = family === 6 && prefix?.isGlobal === true;
   const nodeTowards = (end: End): string =>
     isGuest(end) ? GATEWAY : end === REMOTE && host.vpn ? VPN_IP : NODE.address;
   const masqueraded =
     from === to ||
-    (to.kind === "outside" && to !== settings.noMasqueradeTo) ||
+    (to.kind === "outside" && to !== settings.noMasqueradeTo && !isRouted) ||
     // kube-proxy masquerades senders outside the pod range, and portmap those inside it.
     (way === "Service" && !isGuest(from)) ||
     (way === "forwarded port" && to.kind === "pod" && isGuest(from));

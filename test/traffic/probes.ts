@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { type Socket, connect, createServer } from "node:net";
 import { enterNamespace } from "#test/kit/fresh-namespace.ts";
 import type { NetworkNamespace } from "#test/kit/namespaces.ts";
-import { inIpv4, inIpv6 } from "./ipv6.ts";
+import { GLOBAL, type Prefix, inIpv4, inIpv6 } from "./ipv6.ts";
 import type { Outcome } from "./model.ts";
 import { type End, OPEN_PORT, PORT, type Path, isGuest } from "./table.ts";
 
@@ -58,9 +58,11 @@ export async function openStation(
   const heard = new Set<string>();
   const connections = new Set<Socket>();
   // Only a socket without an address hears broadcasts.
-  const addresses = isGuest(end) ? ["0.0.0.0", "::"] : [end.address, inIpv6(end.address)];
+  const addresses = isGuest(end)
+    ? ["0.0.0.0", "::"]
+    : [...new Set([end.address, inIpv6(end.address), inIpv6(end.address, GLOBAL)])];
   const places = addresses
-    .slice(0, ipv6 ? 2 : 1)
+    .slice(0, ipv6 ? undefined : 1)
     .flatMap((address) => (end.ports ?? [PORT, OPEN_PORT]).map((port) => ({ address, port })));
   const sockets = places.flatMap(({ address, port }) => {
     const udp = udpSocket(namespace, port, address).on("message", (request, peer) => {
@@ -102,21 +104,27 @@ export type Probe = {
 
 let probes = 0;
 
-function onWire(path: Path): Path {
+function onWire(path: Path, prefix: Prefix | undefined): Path {
   const { family, way, from, address, source } = path;
   if (family === 4) return path;
-  if (way === "broadcast") return { ...path, address: "ff02::1", source: inIpv6(from.address) };
-  return { ...path, address: inIpv6(address), ...(source && { source: inIpv6(source) }) };
+  if (way === "broadcast")
+    return { ...path, address: "ff02::1", source: inIpv6(from.address, prefix) };
+  return {
+    ...path,
+    address: inIpv6(address, prefix),
+    ...(source && { source: inIpv6(source, prefix) }),
+  };
 }
 
-export function startProbe(path: Path, from: Station, to: Station): Probe {
+export function startProbe(path: Path, from: Station, to: Station, prefix?: Prefix): Probe {
   let outcome: Outcome | undefined;
   const hear = (answer: string): void => {
     const [name, source = ""] = answer.trimEnd().split("=");
-    if (name === path.to.name) outcome = `from ${path.family === 4 ? source : inIpv4(source)}`;
+    if (name === path.to.name)
+      outcome = `from ${path.family === 4 ? source : inIpv4(source, prefix)}`;
   };
   const close = (path.protocol === "tcp" ? sendStream : sendDatagrams)(
-    onWire(path),
+    onWire(path, prefix),
     from,
     to,
     hear,

@@ -8,7 +8,9 @@ import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 import { compare } from "./compare.ts";
 import { EVENTS, type Event } from "./events.ts";
 import { HOSTS, type Host } from "./hosts.ts";
+import { PREFIXES, type Prefix } from "./ipv6.ts";
 import { Lab } from "./lab.ts";
+import { PREFIX_CHANGE } from "./prefix-change.ts";
 import { expectCausesNamed, expectDoctorAgrees } from "./reports.ts";
 import { type End, GUESTS, SETTINGS, type Settings } from "./table.ts";
 
@@ -21,6 +23,7 @@ export type Scenario = {
   readonly late: boolean;
   /** The node has an IPv6 prefix, and every path is sent in both families. */
   readonly ipv6: boolean;
+  readonly prefix?: Prefix | undefined;
 };
 
 function scenario(
@@ -29,10 +32,11 @@ function scenario(
   event: Event,
   late: boolean,
   wantsIpv6: boolean,
+  prefix: Prefix,
 ): Scenario {
   const ipv6 = wantsIpv6 && host.ipv4Only !== true;
-  const name = `${host.name}${late ? " (late)" : ""}; ${settings.name}; ${event.name}${ipv6 ? "; dual stack" : ""}`;
-  return { name, host, settings, event, late, ipv6 };
+  const name = `${host.name}${late ? " (late)" : ""}; ${settings.name}; ${event.name}${ipv6 ? `; dual stack with ${prefix.name}` : ""}`;
+  return { name, host, settings, event, late, ipv6, ...(ipv6 && { prefix }) };
 }
 
 const cyclic = <T>(values: readonly T[], index: number): T => values[index % values.length] as T;
@@ -50,6 +54,7 @@ export function everyPair(seed: number): Scenario[] {
         cyclic(events, row + column),
         late,
         (Math.floor(row / 2) + Math.floor(column / 3)) % 2 === 1,
+        cyclic(PREFIXES, row + column),
       );
     }),
   );
@@ -66,8 +71,19 @@ export function everyValue(seed: number): Scenario[] {
       cyclic(events, row + lap),
       row % 3 === 0,
       row % 4 === 1,
+      cyclic(PREFIXES, Math.floor(row / 4)),
     );
   });
+}
+
+/** One row for each host that can refuse the old prefix. */
+export function prefixChanges(seed: number): Scenario[] {
+  const [hosts, settings] = shuffledValues(seed);
+  return hosts
+    .filter(({ lacks, ipv4Only }) => lacks === undefined && ipv4Only === undefined)
+    .map((host, row) =>
+      scenario(host, cyclic(settings, row), PREFIX_CHANGE, false, true, cyclic(PREFIXES, row)),
+    );
 }
 
 function shuffledValues(seed: number) {
@@ -80,9 +96,16 @@ function shuffledValues(seed: number) {
   return [shuffled(HOSTS), shuffled(SETTINGS), shuffled(EVENTS)] as const;
 }
 
-export async function runScenario({ host, settings, event, late, ipv6 }: Scenario): Promise<void> {
+export async function runScenario({
+  host,
+  settings,
+  event,
+  late,
+  ipv6,
+  prefix,
+}: Scenario): Promise<void> {
   await using folder = await temporaryFolder();
-  await using lab = new Lab(folder.path, { host, settings, ipv6 });
+  await using lab = new Lab(folder.path, { host, settings, ipv6, prefix });
   const addHost = async (): Promise<void> => {
     await lab.addHostRoutes();
     await lab.addHostRules();

@@ -5,7 +5,8 @@ import { enterFreshNamespace } from "#test/kit/fresh-namespace.ts";
 import { testSeed } from "#test/kit/seed.ts";
 import { EVENTS } from "./events.ts";
 import { HOSTS } from "./hosts.ts";
-import { type Scenario, everyPair, everyValue, runScenario } from "./scenario.ts";
+import { PREFIXES } from "./ipv6.ts";
+import { type Scenario, everyPair, everyValue, prefixChanges, runScenario } from "./scenario.ts";
 import { SETTINGS } from "./table.ts";
 
 const seed = testSeed();
@@ -13,7 +14,8 @@ const seed = testSeed();
 // A probe that missed its namespace must reach nothing.
 beforeAll(enterFreshNamespace);
 
-test.concurrent.for(everyValue(seed).map((one) => [one.name, one] as const))("%s", ([, one]) =>
+const rows = [...everyValue(seed), ...prefixChanges(seed).slice(0, 1)];
+test.concurrent.for(rows.map((one) => [one.name, one] as const))("%s", ([, one]) =>
   runScenario(one),
 );
 
@@ -29,6 +31,9 @@ test("the selections cover every value and every pair", () => {
   const keys = Object.keys(sizes) as (keyof typeof sizes)[];
   const count = (scenarios: Scenario[], ...some: typeof keys): number =>
     new Set(scenarios.map((one) => JSON.stringify(some.map((key) => one[key])))).size;
+  expect(everyValue(seed).map(({ prefix }) => prefix)).toEqual(
+    expect.arrayContaining([...PREFIXES]),
+  );
   for (const one of keys) {
     expect(count(everyValue(seed), one), one).toBe(sizes[one]);
     for (const other of keys.filter((key) => key !== one))
