@@ -33,7 +33,7 @@ export async function buildPlanted({ bug, edits }: Planted): Promise<string> {
   return join(outdir, "cocoon-net.mjs");
 }
 
-const planting = (edits: readonly Edit[]): Plugin => ({
+export const planting = (edits: readonly Edit[]): Plugin => ({
   name: "planting",
   setup(bundler) {
     for (const file of new Set(edits.map((one) => one.file)))
