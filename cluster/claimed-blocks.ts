@@ -7,6 +7,7 @@ import { readPeers } from "./peers.ts";
 import { readNamed } from "./read-all.ts";
 import { MAX_NODES } from "./read-nodes.ts";
 import { readDispute } from "./records.ts";
+import { readRollCall } from "./roll-call.ts";
 import type { Store } from "./store.ts";
 
 /** A node that is switched off cannot restore its keys, and neither can one that an overlap keeps from registering. */
@@ -36,7 +37,10 @@ export async function claimedByOthers(
     node: `${node} (its own network)`,
     blocks: peer.networks,
   }));
-  return [...claims, ...networks]
+  const lost = (await readRollCall({ store, keys })).withheld
+    .filter(({ node }) => node !== own)
+    .map(({ node, prefix }) => ({ node: `${node} (missing since a restore)`, blocks: [prefix] }));
+  return [...claims, ...networks, ...lost]
     .filter(({ node }) => node !== own)
     .flatMap(({ node, blocks }) => blocks.map((prefix) => ({ prefix, node, epoch: 0 })));
 }

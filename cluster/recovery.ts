@@ -1,4 +1,4 @@
-// The first seconds of a cluster. Its store may have been emptied under running nodes, which must restore their blocks first.
+// The first seconds of a cluster, and of a restored store. Running nodes must record the blocks that it lacks before any is free.
 
 import { setTimeout as delay } from "node:timers/promises";
 import { type Thresholds, USUAL_THRESHOLDS } from "#core/cluster/reclaim-rules.ts";
@@ -6,6 +6,7 @@ import { BrokerError } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import type { CentralStore } from "./central-store.ts";
 import { Keys } from "./keys.ts";
+import { awaitedWitness } from "./roll-call.ts";
 import type { KeyChange, Store } from "./store.ts";
 
 /** For a node's new connection and its registration. */
@@ -39,18 +40,34 @@ export async function beginRecovery(
   return [{ key: keys.recovery, value: "{}", session }];
 }
 
+/** Why no free block may be handed out yet; undefined when one may. */
+export async function recoveryOf(store: Store, keys: Keys): Promise<BrokerError | undefined> {
+  const [[entry], witness] = await Promise.all([
+    store.get([keys.recovery]),
+    awaitedWitness({ store, keys }),
+  ]);
+  if (entry !== undefined)
+    return new BrokerError(
+      "not-ready",
+      "the new cluster still waits for running nodes to restore their blocks",
+      {
+        hint: `try again; if cocoon-net cluster init has ended, delete ${keys.shown(keys.recovery)}`,
+      },
+    );
+  if (witness === undefined) return undefined;
+  return new BrokerError(
+    "not-ready",
+    `${witness} may know of blocks that the store has lost: it has not checked the store since a restore or a pause of reclaim`,
+    { hint: `run cocoon-net status on ${witness}, then try again` },
+  );
+}
+
 /** Resolves when free blocks may be handed out. */
 export async function awaitRecovery(store: Store, keys: Keys): Promise<void> {
-  for (let looks = 0; looks < MAX_LOOKS; looks++) {
-    const [entry] = await store.get([keys.recovery]);
-    if (entry === undefined) return;
+  for (let looks = 1; ; looks++) {
+    const reason = await recoveryOf(store, keys);
+    if (reason === undefined) return;
+    if (looks === MAX_LOOKS) throw reason;
     await delay(LOOK_EVERY);
   }
-  throw new BrokerError(
-    "not-ready",
-    "the new cluster still waits for running nodes to restore their blocks",
-    {
-      hint: `try again; if cocoon-net cluster init has ended, delete ${keys.shown(keys.recovery)}`,
-    },
-  );
 }

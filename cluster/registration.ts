@@ -21,7 +21,7 @@ import { orphanedPrefixes } from "#cluster/moves/orphans.ts";
 import { keepPoolsOffBlocks } from "./pools-apart.ts";
 import { predecessorsAfter } from "./predecessors.ts";
 import { readNamed } from "./read-all.ts";
-import { awaitRecovery } from "./recovery.ts";
+import { awaitRecovery, recoveryOf } from "./recovery.ts";
 import { understood } from "./understood.ts";
 import { type Candidate, admitUnserved } from "./unserved-block.ts";
 import {
@@ -95,7 +95,7 @@ export async function register(
       isAnswered ? { ...registration, supersedes: undefined } : registration,
       seen.view,
     );
-    if (seen.isRecovering && !held && registration.serves !== true) {
+    if (seen.isRecovering && !held) {
       await awaitRecovery(store, keys);
       continue;
     }
@@ -229,11 +229,9 @@ async function look(store: Store, keys: Keys, { node, serves }: Applicant): Prom
     keys.ended(node),
     keys.unusual,
   ];
-  const [recovery, hold, ...entries] = await store.get([
-    keys.recovery,
-    keys.nameHold(node),
-    ...looked,
-  ]);
+  // Read first: what is read after a recovery is complete.
+  const isRecovering = serves !== true && (await recoveryOf(store, keys)) !== undefined;
+  const [hold, ...entries] = await store.get([keys.nameHold(node), ...looked]);
   const [config, known, subnet, session, ended] = entries;
   const settings = understood(keys, config, readClusterConfig);
   if (settings === undefined) throw noCluster(keys);
@@ -256,7 +254,7 @@ async function look(store: Store, keys: Keys, { node, serves }: Applicant): Prom
       known: record === undefined ? undefined : { ...record, subnet: prefix },
     },
     record,
-    isRecovering: recovery !== undefined,
+    isRecovering,
     conditions: entries.map((entry, index) => ({
       key: looked[index] ?? "",
       is: entry?.revision ?? "absent",

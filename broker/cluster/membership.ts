@@ -4,6 +4,7 @@ import type { Feature } from "#core/cluster/move.ts";
 import { BrokerError, asError, inWords, toBrokerError } from "#core/errors.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import { type Task, runTasks } from "#broker/task.ts";
+import type { Moves } from "#broker/moves/moves.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { closeOnStop } from "#cluster/close-on-stop.ts";
 import { pause } from "#io/wait.ts";
@@ -31,6 +32,7 @@ export const reconnectWait = (
     : RECONNECT;
 
 export interface MembershipOptions extends LoopOptions {
+  readonly moves: LoopOptions["moves"] & Partial<Pick<Moves, "noteBlocks">>;
   /** Opened when the task runs: a node with a store that is away starts like any other. */
   readonly open: () => Promise<CentralStore>;
   /** Absent where a cloud routes the blocks. */
@@ -68,7 +70,7 @@ export function createMembership(options: MembershipOptions): Membership {
     options.trouble(error);
   };
   const features: Feature[] = ["checked-moves", "vm-records"];
-  if (options.peers !== undefined) features.push("routed-moves");
+  if (options.peers !== undefined) features.push("routed-moves", "lost-blocks");
   if (options.follows === false) features.push("no-follow");
   const reconciler = new MemberReconciler({ ...options, features, trouble }, () =>
     loops?.reconcileSoon(),
@@ -78,7 +80,7 @@ export function createMembership(options: MembershipOptions): Membership {
   const { storeLink } = options;
   if (options.holdsName === true) storeLink.publish(nameHold(options));
   const epochNow = (): number | undefined => reconciler.joined?.member.epoch;
-  const peers = options.peers && feedPeers(storeLink, epochNow, options.peers);
+  const peers = options.peers && feedPeers(storeLink, epochNow, options.peers, options.moves.noteBlocks);
 
   async function connect(signal: AbortSignal): Promise<void> {
     const central = await options.open();

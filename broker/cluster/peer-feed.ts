@@ -10,11 +10,13 @@ import {
 } from "#core/address/prefix.ts";
 import { twinPrefix } from "#core/address/twin.ts";
 import type { HostRouting, Peer, PeerList } from "#core/cluster/peer-routes.ts";
+import type { RecordedBlock } from "#core/moves/restore.ts";
 import type { Keeper } from "#broker/keeper.ts";
 import { clusterPrefixOf } from "#cluster/ipv6-prefix.ts";
 import { type Keys, parseBlock } from "#cluster/keys.ts";
 import { MAX_NETWORKS, readPeer, writePeer } from "#cluster/peers.ts";
 import { type ClusterConfig, readBlock, readDispute } from "#cluster/records.ts";
+import type { Entry } from "#cluster/store.ts";
 import type { StoreLink } from "./store-link.ts";
 
 export interface PeerFeedOptions {
@@ -35,6 +37,7 @@ export function feedPeers(
   storeLink: StoreLink,
   ownEpoch: () => number | undefined,
   options: PeerFeedOptions,
+  noteBlocks?: (cluster: string, blocks: readonly RecordedBlock[]) => void,
 ): Pick<Keeper, "touch"> {
   let parents: ClusterConfig["parents"] | undefined;
   let prefix: Prefix | undefined;
@@ -71,10 +74,10 @@ export function feedPeers(
     // The marker first: blocks that are read after it has gone are complete.
     prefixes: (keys, config) =>
       config?.routes === true ? [keys.recovery, keys.allDisputes, keys.peers(), keys.blocks()] : [],
-    parse: ({ value }) => value,
+    parse: (entry) => entry,
     take(entries, keys, config) {
       const before = [parents, followed, prefix];
-      [parents, followed] = [config?.parents, entries.get(keys.peers(options.node))];
+      [parents, followed] = [config?.parents, entries.get(keys.peers(options.node))?.value];
       prefix = config && clusterPrefixOf(config);
       if (config !== undefined) options.ipv6?.take(config);
       // The publisher reads all of the host's links, and the routes of a move would wait for that.
@@ -83,7 +86,9 @@ export function feedPeers(
       // Routes stay as they are while the store is empty, and while running nodes restore their blocks to a new cluster.
       if (config === undefined || entries.has(keys.recovery)) return;
       if (!config.routes) return options.set(undefined);
-      const peers = peersIn(entries, keys, options.node, ownEpoch());
+      const blocks = blocksIn(entries, keys);
+      noteBlocks?.(config.id, blocks);
+      const peers = peersIn(entries, blocks, keys, options.node, ownEpoch());
       const list = { ranges: config.parents, reserved: config.reserved, peers };
       options.set(prefix === undefined ? list : withTwins(prefix, list));
     },
@@ -109,9 +114,19 @@ function withTwins(prefix: Prefix, { ranges, reserved = [], peers }: PeerList): 
   };
 }
 
+function blocksIn(entries: ReadonlyMap<string, Entry>, keys: Keys): readonly RecordedBlock[] {
+  return [...entries.values()].flatMap(({ key, value, revision }) => {
+    if (!key.startsWith(keys.blocks())) return [];
+    const [prefix, read] = [parseBlock(key.slice(keys.blocks().length)), readBlock(value)];
+    if (prefix === undefined || "fault" in read) return [];
+    return { node: read.value.node, epoch: read.value.epoch, prefix, revision };
+  });
+}
+
 /** A node that disputes a block is listed with it too, so that the block is not routed. */
 function peersIn(
-  entries: ReadonlyMap<string, string>,
+  entries: ReadonlyMap<string, Entry>,
+  all: readonly RecordedBlock[],
   keys: Keys,
   own: string,
   ownEpoch: number | undefined,
@@ -119,19 +134,17 @@ function peersIn(
   const peers = new Map<string, Peer & { readonly blocks: Prefix[] }>();
   const recorded = new Set<string>();
   const disputing: Peer[] = [];
-  for (const [key, text] of entries) {
+  for (const [key, { value: text }] of entries) {
     if (key.startsWith(keys.allDisputes) && !key.startsWith(keys.unregistered())) {
       const read = readDispute(text);
       if ("value" in read && read.value.node !== own)
         disputing.push({ node: read.value.node, address: undefined, blocks: read.value.blocks });
     }
-    if (!key.startsWith(keys.blocks())) continue;
-    const [block, read] = [parseBlock(key.slice(keys.blocks().length)), readBlock(text)];
-    if (block === undefined || "fault" in read) continue;
-    const { node, epoch } = read.value;
+  }
+  for (const { node, epoch, prefix: block } of all) {
     if (node === own && epoch === (ownEpoch ?? epoch)) continue;
     const name = `${node}@${epoch}`;
-    const where = readPeer(entries.get(keys.peers(node)) ?? "{}");
+    const where = readPeer(entries.get(keys.peers(node))?.value ?? "{}");
     const { address, linkLocal, ipv6Address } = where?.epoch === epoch ? where : {};
     const hops = (linkLocal ?? ipv6Address) && { linkLocal, ipv6Address };
     const peer = peers.get(name) ?? { node, address, ...hops, blocks: [] };

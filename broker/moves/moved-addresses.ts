@@ -6,7 +6,7 @@ import { randomUUID } from "node:crypto";
 import type { Ip, Mac } from "#core/address/address.ts";
 import { type Prefix, isSingle, overlaps, prefixAddress } from "#core/address/prefix.ts";
 import { isSame } from "#core/cluster/move.ts";
-import { BrokerError } from "#core/errors.ts";
+import { BrokerError, toBrokerError } from "#core/errors.ts";
 import { capabilitiesOf, isCloud } from "#core/platforms.ts";
 import {
   furtherPrefixes,
@@ -16,6 +16,7 @@ import {
   isInService,
 } from "#core/holdings/holdings.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
+import { restoreBlocks } from "#cluster/growth/further-blocks.ts";
 import { parseBlock } from "#cluster/keys.ts";
 import type { Move } from "#cluster/moves/move-record.ts";
 import { seeAddress } from "#cluster/moves/move-view.ts";
@@ -135,6 +136,22 @@ export async function fetchMissing(
     [fence, ...conditions],
     [{ key: central.keys.moves(ip), value: JSON.stringify(moveBetween(seen, from, to)) }],
   );
+}
+
+/** Other nodes withhold this node's lost blocks only until it has checked the store, so the store must have them by then. */
+export async function recordBlocks(
+  central: CentralStore,
+  member: NamedMember,
+  file: PoolFile,
+): Promise<void> {
+  for (const block of furtherPrefixes(holdingsOf(file), isInService)) {
+    const [entry] = await central.store.get([central.keys.block(block)]);
+    if (entry !== undefined) continue;
+    await restoreBlocks(central, member, [block]).catch((thrown: unknown) => {
+      // The control loop reports the overlap.
+      if (toBrokerError(thrown).code !== "address-unavailable") throw thrown;
+    });
+  }
 }
 
 /** Blocks stand in the order of their addresses: those of a subnet begin alike, and so may its neighbours'. */

@@ -30,7 +30,7 @@ import { holdingsOf } from "#state/pool-holdings.ts";
 import { within } from "#io/wait.ts";
 import { type AddressStepOptions, type Target, addressSteps } from "./address-steps.ts";
 import { isHosted } from "#broker/cluster/link-checks.ts";
-import { type OwnInCloud, compareAddresses, fetchMissing } from "./moved-addresses.ts";
+import { type OwnInCloud, compareAddresses, fetchMissing, recordBlocks } from "./moved-addresses.ts";
 import type { RollbackWatch } from "./notice-rollback.ts";
 import { answerRepair, repairsHere } from "./repair-store.ts";
 
@@ -69,14 +69,14 @@ export interface MovesOptions extends AddressStepOptions {
   readonly unreachable?: (central: CentralStore, node: string) => Promise<string | undefined>;
   /** Absent in a cloud. */
   readonly link?: LinkWitness | undefined;
-  readonly rollback: Pick<RollbackWatch, "check" | "note">;
+  readonly rollback: Pick<RollbackWatch, "check" | "note" | "noteBlocks">;
   /** The moves that wait until these nodes have checked a restored store, at each look. */
   readonly waiting: (ips: readonly Ip[], nodes: readonly string[]) => void;
   /** Addresses whose way here takes so long that nobody seems to be at it, at each look. */
   readonly late: (ips: readonly Ip[]) => void;
 }
 
-export interface Moves {
+export interface Moves extends Pick<RollbackWatch, "noteBlocks"> {
   /** Does what is due; answers when it is due again, if soon. Throws what the store throws. */
   look(central: CentralStore, member: Member): Promise<Millis | undefined>;
   /** The guest's address, if it is on its way here: until then it is given no other one. */
@@ -153,6 +153,7 @@ export function createMoves(options: MovesOptions): Moves {
 
   return {
     comingFor: (mac) => awaited.get(mac),
+    noteBlocks: options.rollback.noteBlocks,
     isAsked: () => isAsked,
     onEnd: (listener) => void (ended = listener),
     // Neither an init that waits for a person nor a cloud that does not answer may cost the node its membership.
@@ -186,7 +187,10 @@ export function createMoves(options: MovesOptions): Moves {
     const isFirst = compared !== fence;
     if (isFirst) {
       await compare(central, member);
-      await rollback?.confirm?.();
+      if (rollback?.confirm !== undefined) {
+        await recordBlocks(central, { ...member, node }, await readPool());
+        await rollback.confirm();
+      }
       moves = await readMoves(central);
     }
     await options.contested?.(contestedIn(moves));

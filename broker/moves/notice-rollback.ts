@@ -1,29 +1,23 @@
-// Task: keeps on disk the last step of a move that the node has seen. A store that lacks this step was rolled back.
+// Task: keeps on disk what the node has seen in the store: the last step of a move, and the other nodes' blocks. A store that lacks
+// them was restored. The node then marks the restore, and reports the lost blocks with its check.
 
 import { randomUUID } from "node:crypto";
-import * as z from "zod/mini";
-import { BrokerError } from "#core/errors.ts";
-import { SECOND } from "#core/time.ts";
+import { BrokerError, toBrokerError } from "#core/errors.ts";
+import { type RecordedBlock, blocksWithout, fateOf } from "#core/moves/restore.ts";
+import { HOUR, SECOND } from "#core/time.ts";
 import type { KnownMove } from "#cluster/moves/read-moves.ts";
-import { lastStep, lastStepSchema, nodesInMarker } from "#cluster/moves/rollback.ts";
-import { readAs } from "#cluster/records.ts";
-import type { Condition, Entry, KeyChange } from "#cluster/store.ts";
-import { readJsonFile, writeJsonFile } from "#state/json-file.ts";
+import { lastStep, lastStepSchema } from "#cluster/moves/rollback.ts";
+import { readAs, readNode, readTombstone, valueIn } from "#cluster/records.ts";
+import { readBlocks } from "#cluster/registration.ts";
+import { checkText, lostInCheck, markerText, nodesInMarker } from "#cluster/roll-call.ts";
+import { type Condition, type Entry, type KeyChange, MAX_PAGE } from "#cluster/store.ts";
 import type { Joined } from "#broker/cluster/joined.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
+import { type SeenStore, nothingSeen, readSeenStore, writeSeenStore } from "./seen-store.ts";
 
 const MAX_NAMES = 256;
-const MAX_BYTES = 128 * 1024;
-
-const schema = z.object({
-  cluster: z.string(),
-  /** The node that took the last step, and the revision of that step. */
-  by: z.string(),
-  revision: z.string().check(z.regex(/^\d+$/)),
-  /** The last nodes to which an address went. */
-  nodes: z.array(z.string()),
-});
-type Seen = z.infer<typeof schema>;
+/** One read has three keys for each. */
+const MAX_OWNERS = Math.floor(MAX_PAGE / 3);
 
 type Membership = Pick<Joined, "central" | "member">;
 
@@ -37,85 +31,160 @@ export interface RollbackWatch extends Keeper {
   /** The store's last rollback. Writes the marker if no other node has. Throws `stale-call` if another node was faster. */
   check(joined: Membership): Promise<Rollback | undefined>;
   note(moves: readonly KnownMove[]): void;
+  /** Takes all blocks of the store, after each change. */
+  noteBlocks(cluster: string, blocks: readonly RecordedBlock[]): void;
 }
 
 interface RollbackOptions {
   readonly node: string;
   readonly path: string;
   readonly noticed: () => void;
-  /** The file cannot be read or written. */
+  /** The file cannot be read or written, or the store refuses the node's marker or check. */
   readonly trouble: (thrown: unknown) => void;
 }
 
 export function watchRollback({ node, path, noticed, trouble }: RollbackOptions): RollbackWatch {
-  let seen: Seen | undefined;
-  let loaded: Promise<unknown> | undefined;
+  let seen = readSeenStore(path, trouble) ?? nothingSeen("", node);
+  /** As the store last listed them. */
+  let stored: readonly RecordedBlock[] = [];
+  /** The registration in which the node has read the blocks itself. */
+  let readIn: Condition | undefined;
   const keeper = createKeeper({
     name: "seen moves",
+    first: HOUR,
     settle: SECOND / 4,
     longestRest: SECOND,
     trouble,
-    look: async () => (seen === undefined ? undefined : writeJsonFile(path, seen)),
+    look: () => writeSeenStore(path, seen),
   });
 
-  async function load(): Promise<void> {
-    seen = await readJsonFile(path, schema, MAX_BYTES, () => new Error(`${path} is damaged`));
+  function remember(change: Partial<SeenStore>): void {
+    seen = { ...seen, ...change };
+    keeper.touch();
   }
 
-  function remember(next: Seen, targets: readonly string[]): void {
-    const nodes = [...new Set([...next.nodes, ...targets])].slice(-MAX_NAMES);
-    const before = JSON.stringify(seen);
-    seen = { ...next, nodes };
-    if (JSON.stringify(seen) !== before) keeper.touch();
+  function rememberTargets(targets: readonly string[]): void {
+    if (targets.every((target) => seen.nodes.includes(target))) return;
+    remember({ nodes: [...new Set([...seen.nodes, ...targets])].slice(-MAX_NAMES) });
+  }
+
+  function enter(cluster: string): void {
+    if (seen.cluster !== cluster) seen = nothingSeen(cluster, node);
+  }
+
+  /** Asked once after each registration. The blocks are read too, because the followed ones may be older than a restore. */
+  async function hasLowerRevision({ central: { store, keys }, member }: Membership) {
+    if (readIn === member.fence || seen.blocks.length === 0) return false;
+    const { highest } = seen;
+    const { revision } = await store.range(keys.config, { limit: 1 });
+    stored = await readBlocks(store, keys);
+    return revision < highest;
+  }
+
+  /** Forgets the blocks that their owners have released. Returns the owners that the store has lost. */
+  async function lostOwners({ central }: Membership, marker?: Entry): Promise<readonly string[]> {
+    const { store, keys } = central;
+    const gone = blocksWithout(seen.blocks, stored);
+    const owners = [...new Set(gone.map((block) => block.node))].slice(0, MAX_OWNERS);
+    if (owners.length === 0) return [];
+    const found = await store.get(
+      owners.flatMap((name) => [keys.nodes(name), keys.ended(name), keys.rollbackCheck(name)]),
+    );
+    const fates = Map.groupBy(gone, (block) => {
+      const at = 3 * owners.indexOf(block.node);
+      return at < 0 ? "open" : fateOf(block, ownerIn(found.slice(at, at + 3), marker));
+    });
+    const released = new Set(fates.get("released"));
+    if (released.size > 0) remember({ blocks: seen.blocks.filter((one) => !released.has(one)) });
+    return fates.get("lost")?.map((block) => block.node) ?? [];
   }
 
   async function check(joined: Membership): Promise<Rollback | undefined> {
-    await (loaded ??= load().catch(trouble));
-    const { store, keys } = joined.central;
-    const { cluster } = joined.member;
+    const { central, member } = joined;
+    const { store, keys } = central;
+    enter(member.cluster);
+    const isLower = await hasLowerRevision(joined);
+    const { by, revision, nodes } = seen;
     const own = keys.rollbackCheck(node);
-    const { by = node, revision = "0", nodes = [] } = seen?.cluster === cluster ? seen : {};
     const asked = [keys.lastMove, keys.lastMoveBy(by), keys.rollback, own];
     const [last, lastSeen, marker, checked] = await store.get(asked);
-    const is = marker?.revision ?? "absent";
+    const unchanged = { key: keys.rollback, is: marker?.revision ?? "absent" } as const;
     const isPending = marker !== undefined && (checked?.revision ?? 0n) < marker.revision;
-    const isBehind = (lastSeen?.revision ?? 0n) < BigInt(revision);
-    const named = isPending ? nodesInMarker(marker) : [];
-    if (isBehind && !(isPending && nodes.every((name) => name === node || named.includes(name)))) {
-      const value = JSON.stringify({ nodes: [...new Set([...nodesInMarker(marker), ...nodes])] });
+    const isNamed = (name: string): boolean => name === node || nodesInMarker(marker).includes(name);
+    const isBehind = isLower || (lastSeen?.revision ?? 0n) < revision;
+    const lost = await lostOwners(joined, marker);
+    if ((isBehind && !(isPending && nodes.every(isNamed))) || !lost.every(isNamed)) {
+      const value = await markerText(central, [...nodes, ...lost]);
       // A second restore of the same backup must be noticed too.
-      const changes = [{ key: keys.rollback, value }, ...lastStep(joined.central, node, node)];
-      await write(joined, { key: keys.rollback, is }, changes);
-      seen = undefined;
-      noticed();
-      return check(joined);
+      const changes = [{ key: keys.rollback, value }, ...lastStep(central, node, node)];
+      if (await writeAsMember(joined, unchanged, changes)) {
+        remember({ ...nothingSeen(member.cluster, node), blocks: seen.blocks });
+        noticed();
+        return check(joined);
+      }
     }
-    const step = readAs(lastStepSchema, last?.value ?? "");
-    if (last !== undefined && "value" in step) {
-      const next = { cluster, by: step.value.by, revision: String(last.revision), nodes };
-      remember(next, [step.value.to]);
+    readIn = member.fence;
+    if (isLower) remember({ highest: 0n });
+    const step = valueIn(last, (text) => readAs(lastStepSchema, text));
+    if (last !== undefined && step !== undefined && last.revision !== revision) {
+      remember({ by: step.by, revision: last.revision });
+      rememberTargets([step.to]);
     }
-    const confirm = (): Promise<void> =>
-      write(joined, { key: keys.rollback, is }, [{ key: own, value: "{}" }]);
+    async function confirm(): Promise<void> {
+      const value = checkText(blocksWithout(seen.blocks, await readBlocks(store, keys)));
+      await writeAsMember(joined, unchanged, [{ key: own, value }]);
+    }
     return marker && { marker, confirm: isPending ? confirm : undefined };
+  }
+
+  /** False if the node's role may not write these keys. That must not cost the node its membership. */
+  async function writeAsMember(
+    { central, member }: Membership,
+    condition: Condition,
+    changes: readonly KeyChange[],
+  ): Promise<boolean> {
+    const conditions = [member.fence, condition];
+    try {
+      const { made } = await central.store.transaction({ id: randomUUID(), conditions, changes });
+      if (made) return true;
+    } catch (thrown) {
+      if (toBrokerError(thrown).code !== "store-refused") throw thrown;
+      await central.requireIntact?.();
+      trouble(thrown);
+      return false;
+    }
+    throw new BrokerError("stale-call", "the record of the store's restore has changed");
   }
 
   return {
     ...keeper,
     check,
-    note(moves) {
-      const targets = moves.map(({ move }) => move.to.node);
-      if (seen !== undefined) remember(seen, targets);
+    note: (moves) => rememberTargets(moves.map(({ move }) => move.to.node)),
+    noteBlocks(cluster, blocks) {
+      enter(cluster);
+      stored = blocks;
+      const others = blocks.filter((block) => block.node !== node);
+      const highest = blocks.reduce((most, one) => (one.revision > most ? one.revision : most), 0n);
+      if (highest <= seen.highest && blocksWithout(others, seen.blocks).length === 0) return;
+      remember({
+        blocks: [...others, ...blocksWithout(seen.blocks, others)],
+        highest: highest > seen.highest ? highest : seen.highest,
+      });
     },
   };
 }
 
-async function write(
-  { central, member }: Membership,
-  condition: Condition,
-  changes: readonly KeyChange[],
-): Promise<void> {
-  const conditions = [member.fence, condition];
-  const { made } = await central.store.transaction({ id: randomUUID(), conditions, changes });
-  if (!made) throw new BrokerError("stale-call", "the record of the store's restore has changed");
+/** The owner's record, its tombstone and its check. An invalid record counts as one of any epoch. */
+function ownerIn([record, ended, checked]: readonly (Entry | undefined)[], marker?: Entry) {
+  const epochs = [
+    record && (valueIn(record, readNode)?.epoch ?? Infinity),
+    valueIn(ended, readTombstone)?.epoch,
+  ];
+  const [written = 0n, buried = 0n] = [record?.revision, ended?.revision];
+  const isAfterMarker = (checked?.revision ?? 0n) > (marker?.revision ?? 0n);
+  return {
+    epoch: Math.max(...epochs.map((epoch) => epoch ?? 0)),
+    revision: written > buried ? written : buried,
+    isExcused: isAfterMarker && lostInCheck(checked) === undefined,
+  };
 }

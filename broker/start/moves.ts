@@ -87,7 +87,7 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
   const rollback = watchRollback({
     node,
     path: join(config.stateDir, SEEN_MOVES_FILE),
-    noticed: () => telemetry.log.warn("the store has lost moves, so every node checks it again"),
+    noticed: () => telemetry.log.warn("the store has lost moves or blocks, so every node checks it again"),
     trouble: (thrown) =>
       telemetry.log.warn(`a restore of the store may go unnoticed: ${inWords(thrown)}`),
   });

@@ -12,6 +12,7 @@ import { tellNonsense } from "#cli/nonsense-text.ts";
 import { showAnswer } from "#cli/output.ts";
 import { formatTable, oneLine } from "#cli/text-table.ts";
 import { relative } from "#cli/time-text.ts";
+import { noteUnchecked } from "./reclaim-state.ts";
 
 export async function listNodes(context: Context, command: Command): Promise<void> {
   const central = await context.store(await context.config(command));
@@ -27,6 +28,7 @@ export async function listNodes(context: Context, command: Command): Promise<voi
   );
   tellNonsense(context.terminal, nonsense);
   tellMoves(context, moves, nodes);
+  await noteUnchecked(context, central, true);
 }
 
 /** Told one by one. */

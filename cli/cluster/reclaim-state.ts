@@ -1,11 +1,14 @@
 // cocoon-net reclaim: what is on its way back, and the brake.
 
 import type { Command } from "commander";
+import { formatPrefix } from "#core/address/prefix.ts";
+import { listFirst } from "#core/first-few.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { readRules } from "#cluster/cluster-settings.ts";
-import { skipCheck, uncheckedNodes } from "#cluster/moves/rollback.ts";
+import { skipCheck } from "#cluster/moves/rollback.ts";
 import { pauseReclaim, resumeReclaim } from "#cluster/reclaim/pause.ts";
 import { readReclaim } from "#cluster/reclaim/reclaim-view.ts";
+import { readRollCall } from "#cluster/roll-call.ts";
 import type { Context } from "#cli/context.ts";
 import { showAnswer } from "#cli/output.ts";
 import { formatPairs, formatTable, oneLine } from "#cli/text-table.ts";
@@ -42,12 +45,24 @@ export async function listReclaim(context: Context, command: Command): Promise<v
   await noteUnchecked(context, central);
 }
 
-async function noteUnchecked({ terminal }: Context, central: CentralStore): Promise<void> {
-  const [marker] = await central.store.get([central.keys.rollback]);
-  for (const node of (await uncheckedNodes(central, marker)).slice(0, MAX_NOTES).map(oneLine))
+/** With `onlyLost`, leaves out the nodes of which no block is missing. */
+export async function noteUnchecked(
+  { terminal }: Context,
+  central: CentralStore,
+  onlyLost = false,
+): Promise<void> {
+  const { unchecked, withheld } = await readRollCall(central);
+  const lost = Map.groupBy(withheld, ({ node }) => node);
+  const names = new Set([...lost.keys(), ...(onlyLost ? [] : unchecked)]);
+  for (const name of names.values().take(MAX_NOTES)) {
+    const node = oneLine(name);
+    const blocks = [...new Set(lost.get(name)?.map(({ prefix }) => formatPrefix(prefix)))];
     terminal.err(
-      `note: dead nodes' addresses wait until ${node} has checked the store\nnext: start its broker; if no address has moved to ${node} since the backup: cocoon-net reclaim resume --without ${node}\n`,
+      blocks.length === 0
+        ? `note: dead nodes' addresses wait until ${node} has checked the store\nnext: start its broker; if no address has moved to ${node} since the backup: cocoon-net reclaim resume --without ${node}\n`
+        : `note: the restored store lacks ${listFirst(blocks, MAX_NOTES)} of ${node}; these and dead nodes' addresses wait until ${node} has checked the store\nnext: start its broker; if its machine is permanently off: cocoon-net reclaim resume --without ${node}\n`,
     );
+  }
 }
 
 function nameIn(text: string): string {

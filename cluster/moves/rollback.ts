@@ -6,9 +6,7 @@ import type { Ip } from "#core/address/address.ts";
 import { isSame } from "#core/cluster/move.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
-import { readNamed } from "#cluster/read-all.ts";
-import { FORGOTTEN, MAX_NODES } from "#cluster/read-nodes.ts";
-import { readAs, readNode, valueIn } from "#cluster/records.ts";
+import { readRollCall, rollCallAfter } from "#cluster/roll-call.ts";
 import { settle } from "#cluster/settle.ts";
 import type { Entry, KeyChange, Revision } from "#cluster/store.ts";
 import type { Move } from "./move-record.ts";
@@ -25,37 +23,12 @@ export function lastStep({ keys }: CentralStore, by: string, to: string): readon
   ];
 }
 
-/** `nodes` had received addresses. The store may lack some of these nodes too. */
-const markerSchema = z.object({ nodes: z.array(z.string()) });
-
-export function nodesInMarker(marker: Entry | undefined): readonly string[] {
-  const read = readAs(markerSchema, marker?.value ?? "");
-  return "value" in read ? read.value.nodes : [];
-}
-
 /** Whether the store alone says that the address may go: the record is older than the marker, or no node has released it. */
 function isUnconfirmed(move: Move, writtenAt: Revision, marker: Entry): boolean {
   const { step, held = false, refused, repair, places, from, to } = move;
   if (refused !== "" || (step === "releasing" && !held)) return false;
   if (writtenAt < marker.revision) return true;
   return !held && repair === undefined && places.length === 0 && !isSame(from, to);
-}
-
-/** The nodes that are not forgotten, and have not compared their addresses with the store since the marker was written. */
-export async function uncheckedNodes(
-  { store, keys }: CentralStore,
-  marker: Entry | undefined,
-): Promise<readonly string[]> {
-  if (marker === undefined) return [];
-  const [nodes, checks] = await Promise.all([
-    readNamed(store, keys.nodes(), MAX_NODES),
-    readNamed(store, keys.rollbackCheck(), MAX_NODES),
-  ]);
-  const unchecked = new Set([...nodesInMarker(marker), ...nodes.map(({ name }) => name)]);
-  for (const entry of nodes)
-    if (valueIn(entry, readNode)?.status === FORGOTTEN) unchecked.delete(entry.name);
-  for (const { name, revision } of checks) if (revision > marker.revision) unchecked.delete(name);
-  return [...unchecked];
 }
 
 /** The moves that must wait, and the nodes for which they wait. */
@@ -67,7 +40,7 @@ export async function awaitingChecks(
   const unconfirmed = moves.filter(
     ({ move, entry }) => marker !== undefined && isUnconfirmed(move, entry.revision, marker),
   );
-  const nodes = unconfirmed.length > 0 ? await uncheckedNodes(central, marker) : [];
+  const nodes = unconfirmed.length > 0 ? (await rollCallAfter(central, marker)).unchecked : [];
   return { ips: nodes.length === 0 ? [] : unconfirmed.map(({ ip }) => ip), nodes };
 }
 
@@ -87,7 +60,8 @@ export async function requireChecked(
   const [marker] = await central.store.get([central.keys.rollback]);
   if (marker === undefined) return;
   if (begun !== undefined && !isUnconfirmed(begun.move, begun.revision, marker)) return;
-  const node = (await uncheckedNodes(central, marker)).find((name) => !nodes.includes(name));
+  const { unchecked } = await rollCallAfter(central, marker);
+  const node = unchecked.find((name) => !nodes.includes(name));
   if (node === undefined) return;
   throw new BrokerError(
     "not-ready",
@@ -101,8 +75,7 @@ export async function requireChecked(
 /** The operator's word replaces the node's check. Throws `unknown-lease` if nothing waits for that node. */
 export async function skipCheck(central: CentralStore, node: string): Promise<void> {
   const { store, keys } = central;
-  const [marker] = await store.get([keys.rollback]);
-  if (!(await uncheckedNodes(central, marker)).includes(node))
+  if (!(await readRollCall(central)).unchecked.includes(node))
     throw new BrokerError("unknown-lease", `nothing waits for a node ${node} to check the store`, {
       hint: "cocoon-net reclaim list names the nodes that have not checked it",
     });

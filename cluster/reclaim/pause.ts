@@ -4,6 +4,7 @@ import { BrokerError } from "#core/errors.ts";
 import { isCloud } from "#core/platforms.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { readClusterConfig } from "#cluster/records.ts";
+import { markerText } from "#cluster/roll-call.ts";
 import { settle } from "#cluster/settle.ts";
 import type { KeyChange } from "#cluster/store.ts";
 import { understood } from "#cluster/understood.ts";
@@ -49,7 +50,7 @@ async function write(
 
 /** Without a cloud, an operator pauses after a restore of the store. No node may have noticed it, so all check the store now. */
 async function checkAfterPause({ store, keys }: CentralStore): Promise<readonly KeyChange[]> {
-  const [config, marker] = await store.get([keys.config, keys.rollback]);
+  const [config] = await store.get([keys.config]);
   if (isCloud(understood(keys, config, readClusterConfig)?.platform)) return [];
-  return [{ key: keys.rollback, value: marker?.value ?? JSON.stringify({ nodes: [] }) }];
+  return [{ key: keys.rollback, value: await markerText({ store, keys }) }];
 }

@@ -1,7 +1,7 @@
 // One simulated run: a new cluster, a plan's operations, and then a time without faults.
 
 import { adopt, clusterInit } from "./commands.ts";
-import { type Plan, perform } from "./operations.ts";
+import { type Operation, type Plan, perform } from "./operations.ts";
 import { duplicateIn, unsettledIn } from "./rules.ts";
 import { outside, resetTime, runUntilDone, sleep } from "./time.ts";
 import { World } from "./world.ts";
@@ -48,13 +48,10 @@ async function recover(world: World): Promise<void> {
 export async function runEpisode({ seed, operations }: Plan) {
   resetTime(seed);
   const world = (current = new World());
-  let at = 0;
+  const played: Operation[] = [];
   async function play() {
     await begin(world);
-    for (const operation of operations) {
-      await perform(world, operation);
-      at = Math.min(at + 1, operations.length - 1);
-    }
+    for (const operation of operations) await perform(world, operation, played);
     await recover(world);
   }
   function check() {
@@ -64,8 +61,8 @@ export async function runEpisode({ seed, operations }: Plan) {
   }
   try {
     await runUntilDone(outside.run(play), check);
-    return { world };
+    return { world, played };
   } catch (thrown) {
-    return { world, failure: { at, message: (thrown as Error).message } };
+    return { world, played, failure: { at: operations.length - 1, message: (thrown as Error).message } };
   }
 }

@@ -27,11 +27,11 @@ const faults = () => [...counts].reduce((sum, [kind, count]) => sum + (isFault(k
 
 /** Returns whether the plan passed. */
 async function play(plan: Plan): Promise<boolean> {
-  const { world, failure } = await runEpisode(plan);
+  const { world, played, failure } = await runEpisode(plan);
   for (const [kind, count] of world.counts) counts.set(kind, (counts.get(kind) ?? 0) + count);
   digest.update(world.trace.join("\n"));
   if (failure === undefined) return true;
-  const shortest = await shrink(plan, failure, runEpisode, Number(values.shrink));
+  const shortest = await shrink({ ...plan, operations: played }, failure, runEpisode, Number(values.shrink));
   print(`failed after ${faults()} faults: ${shortest.failure.message}`);
   const { trace } = (await runEpisode(shortest.plan)).world;
   for (const line of trace) if (line.includes(" --- ")) print(`  ${line}`);

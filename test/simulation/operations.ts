@@ -199,12 +199,14 @@ async function forgetHost({ world, machine }: Subject): Promise<boolean> {
 
 const from = <Item>(items: readonly Item[], first: number) => [...items.slice(first), ...items];
 
-export async function perform(world: World, operation: Operation): Promise<void> {
+/** `played` gets the operation with the machine and the VM that it met, so that it keeps them in a shorter plan. */
+export async function perform(world: World, operation: Operation, played: Operation[]) {
   const { kind, amount, wait } = operation;
   const { on, to, act } = OPERATIONS[kind];
   const machine = from(world.machines, operation.machine).find((one) => on?.(one, world) ?? true);
   const vm = from(world.vms, operation.vm).find((one) => to?.(one) ?? true);
   if (machine === undefined || vm === undefined) return;
+  played.push({ ...operation, machine: world.machines.indexOf(machine), vm: world.vms.indexOf(vm) });
   world.note(`--- ${kind}: ${machine.name} ${vm.name}`);
   if ((await act({ world, machine, vm, amount })) === false) return;
   world.count(kind);
