@@ -3,14 +3,20 @@
 import { isDeepStrictEqual } from "node:util";
 import { BrokerError, inWords } from "#core/errors.ts";
 import { formatPrefix } from "#core/address/prefix.ts";
-import { furtherPrefixes, hostedAddresses, isInService } from "#core/holdings/holdings.ts";
+import { listFirst } from "#core/first-few.ts";
+import { giveUpAddress } from "#core/holdings/changes.ts";
+import { furtherPrefixes, hasAddress, hostedAddresses, isInService } from "#core/holdings/holdings.ts";
 import type { ClusterSubnetOptions } from "#broker/offline/cluster-subnet.ts";
+import type { Single } from "#cluster/moves/singles.ts";
 import type { Config } from "#config/load.ts";
+import type { AdoptionPlan } from "#provision/adoption.ts";
 import type { MemberFile } from "#state/member-file.ts";
 import { type PoolFile, readPoolFile, writePoolFile } from "#state/pool-file.ts";
-import { holdingsOf } from "#state/pool-holdings.ts";
+import { editHoldings, holdingsOf } from "#state/pool-holdings.ts";
 import type { Context } from "./context.ts";
 import { makeStateFolder } from "./state-folder.ts";
+
+const MAX_NAMED = 8;
 
 /** Without `dryRun` the subnet is the node's from now on. `nic`: the primary NIC of a node without a cloud; empty if unknown. */
 export async function planInCluster<Plan>(
@@ -19,7 +25,7 @@ export async function planInCluster<Plan>(
   {
     nic,
     ...options
-  }: Pick<ClusterSubnetOptions<Plan>, "dryRun" | "plan"> & { readonly nic?: string | undefined },
+  }: Pick<ClusterSubnetOptions<Plan>, "dryRun" | "plan" | "leaveOut"> & { readonly nic?: string | undefined },
 ): Promise<Plan> {
   const warn = (text: string): void => context.terminal.err(`warning: ${text}\n`);
   const link = nic === undefined ? undefined : { nic, warn };
@@ -28,6 +34,17 @@ export async function planInCluster<Plan>(
   return context.terminal.progress("asking the cluster for the subnet", () =>
     planWithSubnet(config, { ...options, link, open: () => context.store(config) }),
   );
+}
+
+/** For `leaveOut`. A repaired host gets its subnet back while some of its VMs run elsewhere. */
+export function withoutMoved(plan: AdoptionPlan, moved: readonly Single[]): AdoptionPlan {
+  if (moved.length === 0) return plan;
+  const ips = moved.map(({ ip }) => ip);
+  const size = plan.size - ips.filter((ip) => hasAddress(holdingsOf(plan.pool), ip)).length;
+  const pool = editHoldings((holdings) => ips.reduce(giveUpAddress, holdings))(plan.pool);
+  const places = moved.map(({ ip, holder }) => `${ip} on ${holder.node}`);
+  const warning = `addresses of ${pool.subnet} that have moved stay where they are: ${listFirst(places, MAX_NAMED)}`;
+  return { pool, size, warnings: [...plan.warnings, warning] };
 }
 
 /** After an init that has failed: others may have the subnet, if the cloud has nothing of it. Never rejects. */

@@ -1,6 +1,6 @@
 // Why a node cannot register, as an error for the operator.
 
-import { formatPrefix } from "#core/address/prefix.ts";
+import { formatPrefix, isSingle } from "#core/address/prefix.ts";
 import type { Applicant, Refusal } from "#core/cluster/membership.ts";
 import { BrokerError, type ErrorCode } from "#core/errors.ts";
 import { Keys } from "./keys.ts";
@@ -65,12 +65,12 @@ export function admissionError(
     case "overlap": {
       const { block } = refused;
       const own = subnet === undefined ? "the subnet" : formatPrefix(subnet);
-      // Epoch 0 marks a block without a record, which `node forget` cannot name.
+      // Epoch 0 marks a block without a record, which `node forget` cannot name. A single address has only moved to its node.
       const forget = `. If that machine is gone: cocoon-net node forget ${block.node}@${block.epoch}`;
       return new BrokerError(
         "address-unavailable",
         `${own} overlaps ${formatPrefix(block.prefix)} of node ${block.node} (epoch ${block.epoch})`,
-        { hint: block.epoch === 0 ? change : change + forget },
+        { hint: block.epoch === 0 || isSingle(block.prefix) ? change : change + forget },
       );
     }
     case "full":

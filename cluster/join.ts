@@ -30,6 +30,7 @@ export interface Newcomer {
   /** The subnet that it serves or is told to serve; without one the cluster chooses. */
   readonly subnet: Prefix | undefined;
   readonly serves?: boolean;
+  readonly sharesSubnet?: Registration["sharesSubnet"];
   readonly supersedes?: Registration["supersedes"];
   readonly networks?: Registration["networks"];
   readonly isServed?: Registration["isServed"];

@@ -10,7 +10,7 @@ import { within } from "#io/wait.ts";
 import { cloneProof, keepMachine, machineFileBeside, readMachine } from "#state/machine-file.ts";
 import { oldSessionText, readMember } from "#state/member-file.ts";
 import type { LinkChecks } from "./link-checks.ts";
-import { singlesIn } from "#broker/moves/moved-addresses.ts";
+import { singlesIn } from "#cluster/moves/singles.ts";
 import { type Holdings, type OwnKeys, readOwnKeys } from "./own-keys.ts";
 import type { SelfFence } from "./self-fence.ts";
 

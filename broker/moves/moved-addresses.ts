@@ -4,7 +4,6 @@
 
 import { randomUUID } from "node:crypto";
 import type { Ip, Mac } from "#core/address/address.ts";
-import { type Prefix, isSingle, overlaps, prefixAddress } from "#core/address/prefix.ts";
 import { isSame } from "#core/cluster/move.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import { capabilitiesOf, isCloud } from "#core/platforms.ts";
@@ -17,13 +16,12 @@ import {
 } from "#core/holdings/holdings.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { restoreBlocks } from "#cluster/growth/further-blocks.ts";
-import { parseBlock } from "#cluster/keys.ts";
 import type { Move } from "#cluster/moves/move-record.ts";
 import { seeAddress } from "#cluster/moves/move-view.ts";
 import { moveBetween } from "#cluster/moves/new-move.ts";
-import { readAll } from "#cluster/read-all.ts";
+import { singlesIn } from "#cluster/moves/singles.ts";
 import { readBlock } from "#cluster/records.ts";
-import { MAX_BLOCKS, type Member } from "#cluster/registration.ts";
+import type { Member } from "#cluster/registration.ts";
 import { settle } from "#cluster/settle.ts";
 import type { Revision } from "#cluster/store.ts";
 import type { PoolFile } from "#state/pool-file.ts";
@@ -152,17 +150,4 @@ export async function recordBlocks(
       if (toBrokerError(thrown).code !== "address-unavailable") throw thrown;
     });
   }
-}
-
-/** Blocks stand in the order of their addresses: those of a subnet begin alike, and so may its neighbours'. */
-export async function singlesIn({ store, keys }: CentralStore, subnet: Prefix) {
-  const digits = Math.floor(subnet.length / 4);
-  const begin = keys.block(subnet).slice(0, keys.blocks().length + digits);
-  const { entries } = await readAll(store, begin, MAX_BLOCKS);
-  return entries.flatMap(({ key, value, revision }) => {
-    const [block, read] = [parseBlock(key.slice(keys.blocks().length)), readBlock(value)];
-    return block !== undefined && isSingle(block) && overlaps(block, subnet) && "value" in read
-      ? [{ ip: prefixAddress(block), holder: read.value, revision }]
-      : [];
-  });
 }

@@ -1,10 +1,11 @@
 // Task: knows the VMs of dead nodes, so that each gets its address where it starts under its trusted name.
 
-import { type Ip, parseIp } from "#core/address/address.ts";
+import { type Ip, parseIp, parseMac } from "#core/address/address.ts";
 import { type Member, isSame } from "#core/cluster/move.ts";
 import { type Claim, isHeldFor } from "#core/decide/keep-address.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import type { Arrival } from "#core/ports.ts";
+import { problemOf } from "#core/problems/table.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import {
   type Orphan,
@@ -18,16 +19,18 @@ import type { Entry } from "#cluster/store.ts";
 import type { Joined } from "#broker/cluster/joined.ts";
 import type { StoreLink } from "#broker/cluster/store-link.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
+import type { ProblemReport } from "#broker/telemetry/health.ts";
 import type { MovePorts } from "./move-ports.ts";
 
 /** Between two checks whether the VM of an address that has returned here has started here. */
 const PERIOD: Millis = 5 * SECOND;
+const MAX_REPORTS = 8;
 
 export interface OrphanOptions {
   readonly node: string;
   readonly ledger: Ledger;
   readonly isOwn: (ip: Ip) => boolean;
-  readonly ports: Pick<MovePorts, "macOnPort">;
+  readonly ports: Pick<MovePorts, "macOnPort" | "isPresent">;
   readonly joined: () => Joined | undefined;
   readonly storeLink: Pick<StoreLink, "follow">;
   /** This node has the address without the dead node's reservation. */
@@ -40,6 +43,8 @@ export interface OrphanedVms extends Keeper {
   /** Those whose addresses are not here. */
   elsewhere(): readonly KnownOrphan[];
   claimFor(vm: Arrival): readonly [Ip, Claim] | undefined;
+  /** The VMs that run here with another address than the one that waits for their MAC. */
+  reports(): readonly ProblemReport[];
 }
 
 export function watchOrphans(options: OrphanOptions): OrphanedVms {
@@ -59,6 +64,15 @@ export function watchOrphans(options: OrphanOptions): OrphanedVms {
     }
     if (isReserved(orphan)) options.lost(ip, orphan.from.node);
     return true;
+  }
+
+  function missedBy(orphan: KnownOrphan): ProblemReport | readonly [] {
+    const { ip, from } = orphan;
+    const mac = parseMac(holderName(orphan));
+    const [held] = mac === undefined ? [] : ledger.heldByGuest(mac);
+    if (mac === undefined || held === undefined || !options.ports.isPresent(mac)) return [];
+    const why = `it got ${held.ip}; ${ip} has waited since ${from.node} was forgotten, and a MAC alone does not take it`;
+    return { ...problemOf("follow/failed", { vm: mac, ip, node: options.node, why }), ip, mac };
   }
 
   const keeper = createKeeper({
@@ -90,6 +104,7 @@ export function watchOrphans(options: OrphanOptions): OrphanedVms {
   return {
     ...keeper,
     elsewhere,
+    reports: () => elsewhere().flatMap(missedBy).slice(0, MAX_REPORTS),
     claimFor: (vm) => (known.length === 0 ? undefined : claimAmong(elsewhere(), ledger, vm)),
   };
 }

@@ -2,7 +2,7 @@
 
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { formatPrefix, overlaps, parsePrefix } from "#core/address/prefix.ts";
+import { type Prefix, formatPrefix, overlaps, parsePrefix } from "#core/address/prefix.ts";
 import { isSame } from "#core/cluster/move.ts";
 import { BrokerError } from "#core/errors.ts";
 import { isCloud } from "#core/platforms.ts";
@@ -12,6 +12,7 @@ import type { ClusterConfig } from "#cluster/records.ts";
 import { freeBlocks } from "#cluster/growth/further-blocks.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import { sendHome, straysOf } from "#cluster/moves/send-home.ts";
+import { type Single, singlesIn } from "#cluster/moves/singles.ts";
 import { readSetup } from "#cluster/takeover/stored-setup.ts";
 import { settle } from "#cluster/settle.ts";
 import { foreseeSubnet, identify, returnSubnet, takeSubnet } from "#cluster/join.ts";
@@ -35,6 +36,8 @@ export interface ClusterSubnetOptions<Plan> {
   readonly link?: Pick<LinkChoice, "nic" | "warn"> | undefined;
   /** What is to be done with a subnet; throws when it cannot be. `ipv6Prefix`: the cluster's, if it has one. */
   readonly plan: (subnet: string, ipv6Prefix?: string) => Plan;
+  /** Takes the subnet's addresses that live on other nodes out of the plan. Without it, such a subnet is refused. */
+  readonly leaveOut?: ((plan: Plan, moved: readonly Single[]) => Plan) | undefined;
 }
 
 const newcomerOf = (config: Pick<Config, "nodeName" | "stateDir">) => ({
@@ -94,13 +97,14 @@ export async function freeFurther(
 /** Makes the plan with the subnet that the node has from now on; with `dryRun`, with the one that it would get. */
 export async function planWithSubnet<Plan>(
   config: Config,
-  { open, dryRun, link, plan }: ClusterSubnetOptions<Plan>,
+  { open, dryRun, link, plan, leaveOut }: ClusterSubnetOptions<Plan>,
 ): Promise<Plan> {
   const central = await open();
   await using _store = central.store;
   await using netlink = openNetlink();
   const newcomer = {
     networks: (await hostAddresses(netlink, config.bridge)).map(({ network }) => network),
+    sharesSubnet: leaveOut !== undefined,
     isServed: link && servedOnLink(netlink, link),
     ...newcomerOf(config),
     bootId: readBootId(),
@@ -108,12 +112,17 @@ export async function planWithSubnet<Plan>(
     about: {},
   };
   // First without taking anything: flags that make no sense must not cost the cluster a block.
-  const likely = formatPrefix(await foreseeSubnet(central, newcomer));
+  const likely = await foreseeSubnet(central, newcomer);
   const ipv6Prefix = sharedPrefix((await readCluster(central)).config, config.ipv6Prefix);
-  const foreseen = plan(likely, ipv6Prefix);
+  async function planFor(subnet: Prefix): Promise<Plan> {
+    const whole = plan(formatPrefix(subnet), ipv6Prefix);
+    return leaveOut === undefined ? whole : leaveOut(whole, await singlesIn(central, subnet));
+  }
+  const foreseen = await planFor(likely);
   if (dryRun) return foreseen;
   using _held = lockProvisioning(config);
-  return plan(formatPrefix(await takeSubnet(central, newcomer)), ipv6Prefix);
+  // Once the subnet is taken, no further address can leave it without this node.
+  return await planFor(await takeSubnet(central, newcomer));
 }
 
 /** Throws `invalid-config` where the node is given another prefix than that of its local cluster. */

@@ -133,7 +133,7 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
     );
     return [
       ...failed.map(([, { report }]) => report),
-      ...stranded.reports().filter((report) => !failed.some(([ip]) => ip === report.ip)),
+      ...[...stranded.reports(), ...orphans.reports()].filter((report) => !failed.some(([ip]) => ip === report.ip)),
     ];
   });
   health.warn("floating", () => splitFloating(ledger, (ip) => isOfPool(pool, ip)));

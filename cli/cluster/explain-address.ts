@@ -19,6 +19,7 @@ import { formatPairs } from "#cli/text-table.ts";
 import { relative } from "#cli/time-text.ts";
 import { readClusterTwins, twinIn } from "./cluster-twins.ts";
 import { findName } from "./explain-name.ts";
+import { type WaitingAddress, readWaiting } from "./waiting-vms.ts";
 
 export async function explainInCluster(
   context: Context,
@@ -60,6 +61,8 @@ interface Explained extends FoundAddress {
   readonly reservation: string | undefined;
   /** A machine that has the address, although the store records no block for it. */
   readonly claimedBy: string | undefined;
+  /** Its VM ran on a node that was forgotten. */
+  readonly waiting: WaitingAddress | undefined;
 }
 
 async function explain(central: CentralStore, asked: Ip): Promise<Explained> {
@@ -77,6 +80,7 @@ async function explain(central: CentralStore, asked: Ip): Promise<Explained> {
   return {
     ...found,
     claimedBy: claims.find(({ prefix }) => containsIp(prefix, ip))?.node,
+    waiting: (await readWaiting(central)).find((one) => one.ip === ip),
     ipv6: twinIn(twins, ip),
     plan,
     range: range && formatPrefix(range),
@@ -115,8 +119,9 @@ function planPair({
 }
 
 /** Of an address that no node has leased. */
-function stateInPlan({ plan, range, blocks, reservation, claimedBy }: Explained): string {
+function stateInPlan({ plan, range, blocks, reservation, claimedBy, waiting }: Explained): string {
   if (reservation !== undefined) return "reserved";
+  if (waiting !== undefined) return "waiting for its VM";
   if (claimedBy !== undefined) return `may be in use on ${claimedBy}`;
   if (range !== undefined || blocks.length > 0) return "free, according to the store";
   const holder = plan.find(({ kind }) => kind !== "IPPool");
@@ -131,7 +136,7 @@ function stateInPlan({ plan, range, blocks, reservation, claimedBy }: Explained)
 }
 
 function forPeople(found: Explained, now: number): string {
-  const { ip, lease, move, blocks, nodes, conflict } = found;
+  const { ip, lease, move, blocks, nodes, conflict, waiting } = found;
   const time = (text = ""): string | undefined => {
     const at = Date.parse(text);
     return Number.isNaN(at) ? undefined : `${relative(at, now)} (${text})`;
@@ -152,12 +157,14 @@ function forPeople(found: Explained, now: number): string {
     ["state", lease?.state ?? stateInPlan(found)],
     ["reserved", found.reservation && `for ${found.reservation}`],
     ["node", lease?.node],
-    ["name", lease?.name],
+    ["ran on", waiting && `${waiting.node}, which was forgotten`],
+    ["name", lease?.name ?? waiting?.name],
     ["owner", lease?.holder],
     ["since", time(lease?.since)],
-    ["until", isEndless ? "no end (static)" : time(lease?.expiry)],
-    ["mac", lease?.mac],
+    ["until", isEndless ? "no end (static)" : time(lease?.expiry ?? waiting?.until)],
+    ["mac", lease?.mac ?? waiting?.mac],
     ["vm", lease?.vmID],
+    ["next", waiting && `cocoon-net move ${ip} --to NODE, before the VM starts there`],
     ...nodes.map(({ node, isAlive, record }) => {
       const seen = time(record?.lastSeen);
       const heard = seen === undefined ? "" : `, last write ${seen}`;

@@ -12,6 +12,7 @@ import type { Context } from "#cli/context.ts";
 import { showAnswer } from "#cli/output.ts";
 import { planInWords } from "#cli/plan-text.ts";
 import { warnOfMovedVms } from "./moved-vms.ts";
+import { noteWaiting, waitingAddresses } from "./waiting-vms.ts";
 
 export interface ForgetOptions {
   readonly confirmPoweredOff?: boolean;
@@ -50,7 +51,9 @@ export async function forgetByName(
   const { addresses } = leaving;
   const blocks = leaving.blocks.map(formatPrefix);
   const holds = there?.holds ?? [];
-  const data = { dryRun, node, epoch: leaving.epoch, blocks, addresses, cloud: holds };
+  const waiting = waitingAddresses(leaving.orphans ?? new Map());
+  const data = {
+ dryRun, node, epoch: leaving.epoch, blocks, addresses, cloud: holds, ...(waiting.length > 0 && { waiting }) };
   await showAnswer(context, command, data, () =>
     planInWords({
       dryRun,
@@ -71,12 +74,7 @@ export async function forgetByName(
     }),
   );
   await warnOfMovedVms(terminal, central, node, leaving.epoch);
-  const kept = leaving.orphans?.size ?? 0;
-  if (kept > 0)
-    terminal.err(
-      `note: ${kept === 1 ? "1 address stays with its VM" : `${kept} addresses stay with their VMs`}: start a VM under its name on another node, or run cocoon-net move VM --to NODE
-`,
-    );
+  noteWaiting(context, waiting);
   if (dryRun) return;
   await requireConsent(context, {
     yes: confirmPoweredOff,

@@ -17,6 +17,7 @@ import { isForPrograms, showAnswer } from "#cli/output.ts";
 import { formatTable } from "#cli/text-table.ts";
 import { relative } from "#cli/time-text.ts";
 import { readClusterTwins, twinIn } from "./cluster-twins.ts";
+import { noteWaiting, readWaiting } from "./waiting-vms.ts";
 
 export interface ClusterOptions {
   readonly cluster?: true;
@@ -35,16 +36,18 @@ export async function listOfCluster(
   await using _store = central.store;
   const twins = await readClusterTwins(central);
   const words = meaningsOf(search?.toLowerCase() ?? "");
+  const isSought = (texts: readonly (string | undefined)[]): boolean =>
+    texts.some((text) => words.some((word) => text?.toLowerCase().includes(word)));
   const matches = (lease: SeenAddress): boolean =>
     (state === undefined || lease.state === state) &&
-    [
+    isSought([
       lease.ip,
       search && twinIn(twins, lease.ip),
       lease.name,
       lease.holder,
       lease.mac,
       lease.vmID,
-    ].some((text) => words.some((word) => text?.toLowerCase().includes(word)));
+    ]);
   const page: AddressPage = await context.terminal.progress("reading the addresses", () => {
     if (node !== undefined) return readAddressesOf(central, node);
     return search === undefined
@@ -55,10 +58,18 @@ export async function listOfCluster(
     .filter(matches)
     .map((lease) => ({ ...lease, ipv6: twinIn(twins, lease.ip) }));
   const { next } = page;
-  await showAnswer(context, command, { leases, ...(next === undefined ? {} : { next }) }, (wide) =>
-    clusterTable(leases, wide, context.now()),
+  const isFirstPage = after === undefined && node === undefined && state === undefined;
+  const waiting = (isFirstPage ? await readWaiting(central) : []).filter(
+    ({ ip, name, mac }) => isSought([ip, name, mac]),
   );
-  if (leases.length === 0 && search !== undefined && !isForPrograms(command))
+  const data = {
+    leases,
+    ...(waiting.length > 0 && { waiting }),
+    ...(next === undefined ? {} : { next }),
+  };
+  await showAnswer(context, command, data, (wide) => clusterTable(leases, wide, context.now()));
+  if (!isForPrograms(command)) noteWaiting(context, waiting);
+  if (leases.length + waiting.length === 0 && search !== undefined && !isForPrograms(command))
     context.terminal.err(`note: no lease matches ${JSON.stringify(search)}\n`);
   tellNonsense(context.terminal, page.nonsense);
   for (const { ip, conflict } of leases)

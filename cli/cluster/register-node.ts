@@ -9,7 +9,7 @@ import { readLocalFacts } from "#provision/local-facts.ts";
 import { readPoolFile } from "#state/pool-file.ts";
 import type { Context } from "#cli/context.ts";
 import { EXIT_USAGE, exitCodeOf } from "#cli/exit-codes.ts";
-import { planInCluster, writePool } from "#cli/new-pool.ts";
+import { planInCluster, withoutMoved, writePool } from "#cli/new-pool.ts";
 import { planNetworks } from "#cli/node-networks.ts";
 import { rfc3339 } from "#cli/time-text.ts";
 import { pause } from "#io/wait.ts";
@@ -56,6 +56,7 @@ async function takePool(context: Context, config: Config): Promise<void> {
   const facts = { ...readLocalFacts(), existing: undefined };
   const { pool, ...plan } = await planInCluster(context, config, {
     dryRun: false,
+    leaveOut: withoutMoved,
     nic: config.primaryNic ?? facts.defaultNic ?? "",
     plan: (subnet, ipv6Prefix) =>
       planAdoption(

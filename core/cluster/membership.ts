@@ -45,6 +45,8 @@ export interface Applicant {
   readonly subnet: Prefix | undefined;
   /** It serves that subnet already, but for addresses that have moved away: those are blocks of their own. */
   readonly serves?: boolean | undefined;
+  /** It will leave the addresses that live on other nodes out of its pool. */
+  readonly sharesSubnet?: boolean | undefined;
   /** A broker with this machine's identity that was challenged and did not answer. Its session does not count. */
   readonly supersedes?: string | undefined;
   /** The networks of its own interfaces. Its subnet is not chosen from them. */
@@ -129,10 +131,11 @@ export function admit(applicant: Applicant, view: ClusterView): Admission {
     ]);
     return subnet === undefined ? { refused: "full" } : { epoch, subnet, held: false };
   }
-  const { subnet, serves = false } = applicant;
-  const block = others.find(
-    ({ prefix }) => overlaps(prefix, subnet) && !(serves && isSingle(prefix)),
-  );
+  const { subnet, serves = false, sharesSubnet = false } = applicant;
+  // Epoch 0 marks a claim without a key, by which the node could not find the address.
+  const mayStay = (block: Block): boolean =>
+    isSingle(block.prefix) && (serves || (sharesSubnet && block.epoch > 0));
+  const block = others.find((other) => overlaps(other.prefix, subnet) && !mayStay(other));
   return block === undefined ? { epoch, subnet, held: false } : { refused: "overlap", block };
 }
 

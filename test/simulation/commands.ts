@@ -2,12 +2,14 @@
 
 import { attach } from "#broker/addresses/attach.ts";
 import { beginWork } from "#broker/addresses/block-node.ts";
+import { withoutMoved } from "#cli/new-pool.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { createCluster } from "#cluster/cluster-settings.ts";
 import { forgetNode, planForgetting } from "#cluster/forget-node.ts";
 import { reserveBlocks } from "#cluster/growth/further-blocks.ts";
 import { takeSubnet } from "#cluster/join.ts";
 import { moveAddress } from "#cluster/moves/make-move.ts";
+import { singlesIn } from "#cluster/moves/singles.ts";
 import type { CloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import { type Ip, ipFromNumber } from "#core/address/address.ts";
 import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
@@ -80,6 +82,7 @@ export const adopt = (world: World, machine: Machine, named?: Prefix) =>
       bootId,
       memberFile: `${config.stateDir}/${MEMBER_FILE}`,
       subnet: named,
+      sharesSubnet: true,
       isServed: askLink(machine),
       about: {},
     });
@@ -89,7 +92,8 @@ export const adopt = (world: World, machine: Machine, named?: Prefix) =>
       subnet: formatPrefix(subnet),
       gateway: gatewayOf(subnet),
     };
-    await writePoolFile(config.poolFile, parsePoolFile(JSON.stringify(pool), config.poolFile));
+    const whole = { pool: parsePoolFile(JSON.stringify(pool), config.poolFile), size: 0, warnings: [] };
+    await writePoolFile(config.poolFile, withoutMoved(whole, await singlesIn(central, subnet)).pool);
     world.changed();
   });
 

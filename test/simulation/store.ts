@@ -4,7 +4,7 @@ import { BrokerError } from "#core/errors.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { checkTransaction } from "#cluster/check-transaction.ts";
 import { Keys } from "#cluster/keys.ts";
-import type { Entry, Observed, Outcome, Session, Store, Transaction } from "#cluster/store.ts";
+import type { Entry, Observation, Observed, Outcome, Session, Store, Transaction } from "#cluster/store.ts";
 import { subscribe } from "#cluster/subscribe.ts";
 import { pause } from "#io/wait.ts";
 import { currentProcess, outside, sleep, time } from "./time.ts";
@@ -186,7 +186,7 @@ export function connect(server: StoreServer, path: StorePath): CentralStore {
     };
   }
 
-  async function* watch(prefix: string, from: bigint, signal: AbortSignal) {
+  async function* watch(prefix: string, from: bigint, signal: AbortSignal): AsyncIterable<Observation> {
     const over = AbortSignal.any([signal, closed.signal]);
     const { state } = server;
     const { promise: aborted, resolve: abort } = Promise.withResolvers<void>();
