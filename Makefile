@@ -1,7 +1,7 @@
 # Every job of the project by its name; the work itself is in scripts, so that this page stays a list.
 SHELL := /bin/sh
 .DEFAULT_GOAL := help
-.PHONY: help setup build test test-kubernetes test-systemd test-platforms test-full fresh-machine torture torture-containerd torture-cluster torture-long torture-long-node torture-long-cluster torture-long-planted torture-long-moves demo demo-gke demo-volcengine demo-cluster demo-reclaim demo-pools lint fmt check bench bench-compare cost cost-check cost-record fuzz package push load clean
+.PHONY: help setup build test test-kubernetes test-systemd test-platforms test-full fresh-machine simulate torture torture-containerd torture-cluster torture-long torture-long-node torture-long-cluster torture-long-planted torture-long-moves demo demo-gke demo-volcengine demo-cluster demo-reclaim demo-pools lint fmt check bench bench-compare cost cost-check cost-record fuzz package push load clean
 export PATH := $(CURDIR)/node_modules/.bin:$(PATH):/usr/local/sbin:/usr/sbin:/sbin
 
 help: ## Show this list
@@ -47,6 +47,10 @@ torture: setup build ## Torture a node: 1,000,000 operations in process, 20,000 
 
 torture-containerd: setup build ## Kill containerd, its shims, its pods and the broker under each other, 1,500 calls (as root)
 	@node test/torture/real.ts containerd --operations 1500
+
+simulate: setup ## Simulate a cluster in one process: 50,000 faults, and planted bugs for it to find (half an hour)
+	@node test/simulation/run.ts --faults 50000 --seed $${TEST_SEED:-1}
+	@node test/simulation/find-planted.ts
 
 torture-cluster: setup build ## Torture a cluster: partitions, deaths, stopped clocks and a lost store, 2,000 in all; runs add up (as root, an hour)
 	@test/setup/lane.sh node test/torture/cluster/local-nodes.ts

@@ -21,7 +21,7 @@ import { EXIT_PROBLEMS } from "#cli/exit-codes.ts";
 import { warningsOfPrefix } from "#cli/ipv6-warnings.ts";
 import { planNetworks, writeGuestNetwork } from "#cli/node-networks.ts";
 import { rfc3339 } from "#cli/time-text.ts";
-import { planInCluster, writePool } from "#cli/new-pool.ts";
+import { planInCluster, withoutMoved, writePool } from "#cli/new-pool.ts";
 import { outputOption, showAnswer } from "#cli/output.ts";
 import { overriddenFlags } from "#cli/overridden-flags.ts";
 import { NEXT_AFTER_POOL, planInWords } from "#cli/plan-text.ts";
@@ -75,7 +75,7 @@ export function adoptCommand(context: Context): Command {
     const asksCluster = config.store !== undefined && existing === undefined;
     const nic = isCloud(platform) ? undefined : (config.primaryNic ?? facts.defaultNic ?? "");
     const plan = asksCluster
-      ? await planInCluster(context, config, { dryRun, nic, plan: planWith })
+      ? await planInCluster(context, config, { dryRun, nic, plan: planWith, leaveOut: withoutMoved })
       : planWith(config.subnet);
     const steps = [poolStep(config, plan, existing)];
     const changes = poolChanges(existing, plan.pool);

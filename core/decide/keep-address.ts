@@ -59,7 +59,7 @@ export function reasonToKeep(
   if (reservation?.holder.kind === "floating") return "it floats between VMs of that node";
   const isLocal = reservation !== undefined && reservation.cluster !== true;
   if (isLocal && facts.isCarried !== true && (lease?.state !== "leased" || isStatic(lease)))
-    return `it is reserved for ${describeHolder(reservation.holder)}: first run cocoon-net reserve --remove ${ip} there, or reserve it by name with --cluster`;
+    return `it is reserved for ${describeHolder(reservation.holder)}, and the new node runs an earlier release that cannot take the reservation: upgrade that node, or migrate the VM back`;
   // The address has returned here from a dead node, and its VM starts on a third one.
   const isOrphan = claim.orphan !== undefined && isHeldFor(ledger, ip, claim.orphan);
   const isNamed = isOrphan || (!isLocal && reservation?.holder.name === claim.wakes);

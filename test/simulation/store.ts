@@ -30,6 +30,8 @@ export interface StorePath {
   answersToLose: number;
 }
 
+const byBytes = (one: string, other: string) => Buffer.compare(Buffer.from(one), Buffer.from(other));
+
 const copyOf = ({ revision, entries, sessions, made }: Snapshot): Snapshot => ({
   revision,
   entries: new Map(entries),
@@ -73,7 +75,7 @@ export class StoreServer {
 
   under(prefix: string): Entry[] {
     const keys = [...this.state.entries.keys()].filter((key) => key.startsWith(prefix));
-    return keys.toSorted().map((key) => this.get(key)!);
+    return keys.toSorted(byBytes).map((key) => this.get(key)!);
   }
 
   transact({ id, conditions, changes }: Transaction): Outcome {
@@ -87,7 +89,7 @@ export class StoreServer {
     });
     if (!holds) return { made: false, seen };
     if (changes.some(({ session }) => session !== undefined && !sessions.has(session.id)))
-      throw new BrokerError("store-unavailable", "the session has ended");
+      throw new BrokerError("store-refused", "the session has ended");
     this.#apply(changes);
     made.set(id, this.state.revision);
     return { made: true, revision: this.state.revision };
@@ -212,9 +214,9 @@ export function connect(server: StoreServer, path: StorePath): CentralStore {
 
   const store: Store = {
     get: (keys) => call(() => keys.map((key) => server.get(key))),
-    range: (prefix, { limit, after = "" }) =>
+    range: (prefix, { limit, after }) =>
       call(() => {
-        const all = server.under(prefix).filter(({ key }) => key > after);
+        const all = server.under(prefix).filter(({ key }) => after === undefined || byBytes(key, after) > 0);
         const { revision } = server.state;
         return { entries: all.slice(0, limit), revision, more: all.length > limit };
       }),

@@ -1,0 +1,63 @@
+// A short sample of the simulation, and the restores that once gave an address twice.
+
+import { execFile } from "node:child_process";
+import { writeFile } from "node:fs/promises";
+import { promisify } from "node:util";
+import { expect, test } from "vitest";
+import { temporaryFolder } from "#test/kit/temporary-folder.ts";
+import { bundleSimulation } from "./bundle.ts";
+import type { Kind } from "./operations.ts";
+import { forgetfulNodes } from "./planted.ts";
+
+const program = await bundleSimulation("test");
+
+const simulate = (path: string, ...options: string[]): Promise<string> =>
+  promisify(execFile)(process.execPath, [path, ...options]).then(
+    ({ stdout }) => stdout,
+    (failed) => failed.stdout + failed.stderr,
+  );
+
+/** Each step names its machine from 1. An amount below a half chooses a pause of reclaim. */
+async function replay(path: string, steps: (readonly [Kind, number, number?])[]) {
+  await using folder = await temporaryFolder();
+  const operations = steps.map(([kind, machine, amount = 0.9]) => {
+    return { kind, machine: machine - 1, vm: 0, amount, wait: 5_000 };
+  });
+  await writeFile(`${folder.path}/plan.json`, JSON.stringify({ seed: 1, operations }));
+  return await simulate(path, "--plan", `${folder.path}/plan.json`);
+}
+
+test("random faults give no address twice, and a seed repeats its run", async () => {
+  const options = ["--seed", process.env["TEST_SEED"] ?? "1", "--faults", "60"];
+  const first = await simulate(program, ...options);
+  expect(first).toMatch(/address has arrived[^]*^passed \d+ faults/m);
+  expect(await simulate(program, ...options)).toContain(/^trace \w+$/m.exec(first)![0]);
+});
+
+/** The last step takes the only block that the store lists as free. */
+const lateNode = (amount: number) =>
+  [
+    ["block is added", 1],
+    ["block is added", 2],
+    ["broker is restarted", 1],
+    ["block is added", 3],
+    ["block is added", 3],
+    ["store is backed up", 1],
+    ["node is added", 4],
+    ["store is restored while a node is off", 4, amount],
+    ["node is added", 5],
+  ] satisfies Parameters<typeof replay>[1];
+
+test.for([
+  ["with a pause of reclaim", 0],
+  ["without one", 0.9],
+] as const)("a node that the backup lacks keeps its subnet, %s", async ([, amount]) => {
+  expect(await replay(program, lateNode(amount))).toMatch(/^ +4 {2}adopt succeeded[^]*^passed/m);
+});
+
+test("without the nodes' memory that subnet is given twice, and the plan shrinks", async () => {
+  const planted = await bundleSimulation("test-planted", forgetfulNodes.edits);
+  const output = await replay(planted, lateNode(0));
+  expect(output).toMatch(/^failed .* is in the pools of node-4 and node-5/);
+  expect(output).not.toContain("broker is restarted");
+});
