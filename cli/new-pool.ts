@@ -5,7 +5,12 @@ import { BrokerError, inWords } from "#core/errors.ts";
 import { formatPrefix } from "#core/address/prefix.ts";
 import { listFirst } from "#core/first-few.ts";
 import { giveUpAddress } from "#core/holdings/changes.ts";
-import { furtherPrefixes, hasAddress, hostedAddresses, isInService } from "#core/holdings/holdings.ts";
+import {
+  furtherPrefixes,
+  hasAddress,
+  hostedAddresses,
+  isInService,
+} from "#core/holdings/holdings.ts";
 import type { ClusterSubnetOptions } from "#broker/offline/cluster-subnet.ts";
 import type { Single } from "#cluster/moves/singles.ts";
 import type { Config } from "#config/load.ts";
@@ -25,7 +30,9 @@ export async function planInCluster<Plan>(
   {
     nic,
     ...options
-  }: Pick<ClusterSubnetOptions<Plan>, "dryRun" | "plan" | "leaveOut"> & { readonly nic?: string | undefined },
+  }: Pick<ClusterSubnetOptions<Plan>, "dryRun" | "plan" | "leaveOut"> & {
+    readonly nic?: string | undefined;
+  },
 ): Promise<Plan> {
   const warn = (text: string): void => context.terminal.err(`warning: ${text}\n`);
   const link = nic === undefined ? undefined : { nic, warn };

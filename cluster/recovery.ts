@@ -58,7 +58,9 @@ export async function recoveryOf(store: Store, keys: Keys): Promise<BrokerError 
   return new BrokerError(
     "not-ready",
     `${witness} may know of blocks that the store has lost: it has not checked the store since a restore or a pause of reclaim`,
-    { hint: `see its log, then try again; to go on without it: cocoon-net reclaim resume --without ${witness}` },
+    {
+      hint: `see its log, then try again; to go on without it: cocoon-net reclaim resume --without ${witness}`,
+    },
   );
 }
 

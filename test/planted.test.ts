@@ -10,7 +10,14 @@ import { plantedInBroker } from "#test/torture/planted.ts";
 import { plantedInVms } from "#test/torture/vms/planted.ts";
 
 test("every planted bug matches its source text exactly once", () => {
-  const all = [plantedInBroker, plantedInCore, plantedInJournal, plantedInVms, plantedInCluster, plantedInSimulation];
+  const all = [
+    plantedInBroker,
+    plantedInCore,
+    plantedInJournal,
+    plantedInVms,
+    plantedInCluster,
+    plantedInSimulation,
+  ];
   const stale = all.flat().filter(({ edits }) => {
     const texts = new Map<string, string>();
     return edits.some(({ file, find, put }) => {

@@ -80,7 +80,8 @@ export function createMembership(options: MembershipOptions): Membership {
   const { storeLink } = options;
   if (options.holdsName === true) storeLink.publish(nameHold(options));
   const epochNow = (): number | undefined => reconciler.joined?.member.epoch;
-  const peers = options.peers && feedPeers(storeLink, epochNow, options.peers, options.moves.noteBlocks);
+  const peers =
+    options.peers && feedPeers(storeLink, epochNow, options.peers, options.moves.noteBlocks);
 
   async function connect(signal: AbortSignal): Promise<void> {
     const central = await options.open();

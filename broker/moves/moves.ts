@@ -30,7 +30,12 @@ import { holdingsOf } from "#state/pool-holdings.ts";
 import { within } from "#io/wait.ts";
 import { type AddressStepOptions, type Target, addressSteps } from "./address-steps.ts";
 import { isHosted } from "#broker/cluster/link-checks.ts";
-import { type OwnInCloud, compareAddresses, fetchMissing, recordBlocks } from "./moved-addresses.ts";
+import {
+  type OwnInCloud,
+  compareAddresses,
+  fetchMissing,
+  recordBlocks,
+} from "./moved-addresses.ts";
 import type { RollbackWatch } from "./notice-rollback.ts";
 import { answerRepair, repairsHere } from "./repair-store.ts";
 

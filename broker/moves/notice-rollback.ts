@@ -110,7 +110,8 @@ export function watchRollback({ node, path, noticed, trouble }: RollbackOptions)
     const [last, lastSeen, marker, checked] = await store.get(asked);
     const unchanged = { key: keys.rollback, is: marker?.revision ?? "absent" } as const;
     const isPending = marker !== undefined && (checked?.revision ?? 0n) < marker.revision;
-    const isNamed = (name: string): boolean => name === node || nodesInMarker(marker).includes(name);
+    const isNamed = (name: string): boolean =>
+      name === node || nodesInMarker(marker).includes(name);
     const isBehind = isLower || (lastSeen?.revision ?? 0n) < revision;
     const lost = await lostOwners(joined, marker);
     if ((isBehind && !(isPending && nodes.every(isNamed))) || !lost.every(isNamed)) {

@@ -87,7 +87,8 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
   const rollback = watchRollback({
     node,
     path: join(config.stateDir, SEEN_MOVES_FILE),
-    noticed: () => telemetry.log.warn("the store has lost moves or blocks, so every node checks it again"),
+    noticed: () =>
+      telemetry.log.warn("the store has lost moves or blocks, so every node checks it again"),
     trouble: (thrown) =>
       telemetry.log.warn(`a restore of the store may go unnoticed: ${inWords(thrown)}`),
   });
@@ -133,7 +134,9 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
     );
     return [
       ...failed.map(([, { report }]) => report),
-      ...[...stranded.reports(), ...orphans.reports()].filter((report) => !failed.some(([ip]) => ip === report.ip)),
+      ...[...stranded.reports(), ...orphans.reports()].filter(
+        (report) => !failed.some(([ip]) => ip === report.ip),
+      ),
     ];
   });
   health.warn("floating", () => splitFloating(ledger, (ip) => isOfPool(pool, ip)));

@@ -53,7 +53,14 @@ export async function forgetByName(
   const holds = there?.holds ?? [];
   const waiting = waitingAddresses(leaving.orphans ?? new Map());
   const data = {
- dryRun, node, epoch: leaving.epoch, blocks, addresses, cloud: holds, ...(waiting.length > 0 && { waiting }) };
+    dryRun,
+    node,
+    epoch: leaving.epoch,
+    blocks,
+    addresses,
+    cloud: holds,
+    ...(waiting.length > 0 && { waiting }),
+  };
   await showAnswer(context, command, data, () =>
     planInWords({
       dryRun,

@@ -59,8 +59,8 @@ export async function listOfCluster(
     .map((lease) => ({ ...lease, ipv6: twinIn(twins, lease.ip) }));
   const { next } = page;
   const isFirstPage = after === undefined && node === undefined && state === undefined;
-  const waiting = (isFirstPage ? await readWaiting(central) : []).filter(
-    ({ ip, name, mac }) => isSought([ip, name, mac]),
+  const waiting = (isFirstPage ? await readWaiting(central) : []).filter(({ ip, name, mac }) =>
+    isSought([ip, name, mac]),
   );
   const data = {
     leases,

@@ -38,7 +38,9 @@ export const waitingAddresses = (orphans: ReadonlyMap<Ip, Orphan>): readonly Wai
 /** An interrupted `node forget` leaves such keys for a node that may have come back. */
 export async function readWaiting(central: CentralStore): Promise<readonly WaitingAddress[]> {
   const orphans = await readOrphans(central);
-  const index = new BlockIndex(orphans.size === 0 ? [] : await readBlocks(central.store, central.keys));
+  const index = new BlockIndex(
+    orphans.size === 0 ? [] : await readBlocks(central.store, central.keys),
+  );
   return [...orphans]
     .filter(([ip, { from }]) => !index.around(ip).some((block) => isSame(block, from)))
     .map(([ip, orphan]) => waitingAddress(ip, orphan));

@@ -75,7 +75,12 @@ export function adoptCommand(context: Context): Command {
     const asksCluster = config.store !== undefined && existing === undefined;
     const nic = isCloud(platform) ? undefined : (config.primaryNic ?? facts.defaultNic ?? "");
     const plan = asksCluster
-      ? await planInCluster(context, config, { dryRun, nic, plan: planWith, leaveOut: withoutMoved })
+      ? await planInCluster(context, config, {
+          dryRun,
+          nic,
+          plan: planWith,
+          leaveOut: withoutMoved,
+        })
       : planWith(config.subnet);
     const steps = [poolStep(config, plan, existing)];
     const changes = poolChanges(existing, plan.pool);

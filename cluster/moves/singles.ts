@@ -16,7 +16,10 @@ export interface Single {
 }
 
 /** Blocks stand in the order of their addresses: those of a subnet begin alike, and so may its neighbours'. */
-export async function singlesIn({ store, keys }: CentralStore, subnet: Prefix): Promise<readonly Single[]> {
+export async function singlesIn(
+  { store, keys }: CentralStore,
+  subnet: Prefix,
+): Promise<readonly Single[]> {
   const digits = Math.floor(subnet.length / 4);
   const begin = keys.block(subnet).slice(0, keys.blocks().length + digits);
   const { entries } = await readAll(store, begin, MAX_BLOCKS);

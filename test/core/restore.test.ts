@@ -35,7 +35,9 @@ test.for([
     ]),
   });
   expect(unchecked).toEqual(isAwaited ? ["late"] : []);
-  expect(withheld.map(({ prefix }) => formatPrefix(prefix))).toEqual(isAwaited ? ["10.0.7.0/24"] : []);
+  expect(withheld.map(({ prefix }) => formatPrefix(prefix))).toEqual(
+    isAwaited ? ["10.0.7.0/24"] : [],
+  );
 });
 
 test("a check that is too long for the store covers every lost address with larger blocks", () => {

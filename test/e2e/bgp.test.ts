@@ -14,7 +14,7 @@ import { expectAllPaths, startPod, startVm } from "#test/traffic/across-nodes.ts
 beforeAll(enterFreshNamespace);
 
 const RECIPE =
-  /```\n(protocol device.*?)```/s.exec(readFileSync("docs/routed-networks.md", "utf8"))?.[1] ?? "";
+  /```\n(router id.*?)```/s.exec(readFileSync("docs/routed-networks.md", "utf8"))?.[1] ?? "";
 const ROUTER_CONFIG = `router id ${ROUTER};
 protocol device {}
 protocol kernel { ipv4 { export all; }; }
@@ -44,7 +44,8 @@ test("the router learns blocks and moved addresses, so a migrated VM outlives it
     );
   await Promise.all(nodes.map(putBehindRouter));
   startBird(site, "router", ROUTER_CONFIG);
-  for (const { namespace, name } of nodes) startBird(namespace, name, RECIPE);
+  for (const node of nodes)
+    startBird(node.namespace, node.name, RECIPE.replace("192.0.2.11", nodeAddress(node)));
   const vm = await startVm(undo, home, "52:54:00:00:01:01");
   const guests = [vm, await startPod(undo, home), await startPod(undo, other)];
   const blocks = await Promise.all(

@@ -12,7 +12,9 @@ const simulatedEdges: Plugin = {
   name: "simulated edges",
   setup(bundler) {
     const filter = /\/(open-store|instance-lock|read-bounded|replace-file)\.ts$/;
-    bundler.onResolve({ filter }, ({ importer }) => (importer === EDGES ? undefined : { path: EDGES }));
+    bundler.onResolve({ filter }, ({ importer }) =>
+      importer === EDGES ? undefined : { path: EDGES },
+    );
   },
 };
 

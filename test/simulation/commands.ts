@@ -92,8 +92,15 @@ export const adopt = (world: World, machine: Machine, named?: Prefix) =>
       subnet: formatPrefix(subnet),
       gateway: gatewayOf(subnet),
     };
-    const whole = { pool: parsePoolFile(JSON.stringify(pool), config.poolFile), size: 0, warnings: [] };
-    await writePoolFile(config.poolFile, withoutMoved(whole, await singlesIn(central, subnet)).pool);
+    const whole = {
+      pool: parsePoolFile(JSON.stringify(pool), config.poolFile),
+      size: 0,
+      warnings: [],
+    };
+    await writePoolFile(
+      config.poolFile,
+      withoutMoved(whole, await singlesIn(central, subnet)).pool,
+    );
     world.changed();
   });
 

@@ -23,7 +23,8 @@ async function begin(world: World): Promise<void> {
     machine.startBroker();
   }
   await sleep(3_000);
-  for (const [at, vm] of world.vms.slice(0, 4).entries()) vm.runOn(world.machines[at % FIRST_NODES]!);
+  for (const [at, vm] of world.vms.slice(0, 4).entries())
+    vm.runOn(world.machines[at % FIRST_NODES]!);
   await sleep(3_000);
   world.backup = world.store.snapshot();
 }
@@ -63,6 +64,10 @@ export async function runEpisode({ seed, operations }: Plan) {
     await runUntilDone(outside.run(play), check);
     return { world, played };
   } catch (thrown) {
-    return { world, played, failure: { at: operations.length - 1, message: (thrown as Error).message } };
+    return {
+      world,
+      played,
+      failure: { at: operations.length - 1, message: (thrown as Error).message },
+    };
   }
 }

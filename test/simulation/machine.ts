@@ -3,7 +3,12 @@
 import { type Ip, ip } from "#core/address/address.ts";
 import type { Prefix } from "#core/address/prefix.ts";
 import type { PeerList } from "#core/cluster/peer-routes.ts";
-import { type Holdings, hasAddress, hostedAddresses, servedBlocks } from "#core/holdings/holdings.ts";
+import {
+  type Holdings,
+  hasAddress,
+  hostedAddresses,
+  servedBlocks,
+} from "#core/holdings/holdings.ts";
 import type { Lease } from "#core/ledger/lease.ts";
 import type { LinkWitness } from "#core/ports.ts";
 import { type PoolFile, parsePoolFile } from "#state/pool-file.ts";
@@ -66,7 +71,8 @@ export class Machine {
   }
 
   notePeers(list: PeerList | undefined): void {
-    this.routes = list?.peers.flatMap(({ node, blocks }) => blocks.map((block) => ({ node, block }))) ?? [];
+    this.routes =
+      list?.peers.flatMap(({ node, blocks }) => blocks.map((block) => ({ node, block }))) ?? [];
     this.routesSince = time.now;
   }
 

@@ -23,7 +23,8 @@ const { values } = parseArgs({
 const print = (line: string) => process.stdout.write(`${line}\n`);
 const counts = new Map<string, number>();
 const digest = createHash("sha256");
-const faults = () => [...counts].reduce((sum, [kind, count]) => sum + (isFault(kind) ? count : 0), 0);
+const faults = () =>
+  [...counts].reduce((sum, [kind, count]) => sum + (isFault(kind) ? count : 0), 0);
 
 /** Returns whether the plan passed. */
 async function play(plan: Plan): Promise<boolean> {
@@ -31,7 +32,12 @@ async function play(plan: Plan): Promise<boolean> {
   for (const [kind, count] of world.counts) counts.set(kind, (counts.get(kind) ?? 0) + count);
   digest.update(world.trace.join("\n"));
   if (failure === undefined) return true;
-  const shortest = await shrink({ ...plan, operations: played }, failure, runEpisode, Number(values.shrink));
+  const shortest = await shrink(
+    { ...plan, operations: played },
+    failure,
+    runEpisode,
+    Number(values.shrink),
+  );
   print(`failed after ${faults()} faults: ${shortest.failure.message}`);
   const { trace } = (await runEpisode(shortest.plan)).world;
   for (const line of trace) if (line.includes(" --- ")) print(`  ${line}`);
@@ -45,7 +51,8 @@ async function play(plan: Plan): Promise<boolean> {
 
 installTime();
 let hasPassed = true;
-if (values.plan !== undefined) hasPassed = await play(JSON.parse(readFileSync(values.plan, "utf8")));
+if (values.plan !== undefined)
+  hasPassed = await play(JSON.parse(readFileSync(values.plan, "utf8")));
 else
   for (let episode = 0; hasPassed && faults() < Number(values.faults); episode++)
     hasPassed = await play(planOf(episodeSeed(Number(values.seed), episode), OPERATIONS));

@@ -74,7 +74,11 @@ const WORK = {
   },
   "address is moved": { weight: 4, on: isUp, act: moveByCommand },
   "node is added": { weight: 2, on: (machine, world) => !isNode(machine, world), act: addNode },
-  "block is added": { weight: 0.5, on: hasBroker, act: ({ world, machine }) => addBlock(world, machine) },
+  "block is added": {
+    weight: 0.5,
+    on: hasBroker,
+    act: ({ world, machine }) => addBlock(world, machine),
+  },
   "store is backed up": {
     weight: 1.5,
     act: ({ world }) => void (world.backup = world.store.snapshot()),
@@ -206,7 +210,11 @@ export async function perform(world: World, operation: Operation, played: Operat
   const machine = from(world.machines, operation.machine).find((one) => on?.(one, world) ?? true);
   const vm = from(world.vms, operation.vm).find((one) => to?.(one) ?? true);
   if (machine === undefined || vm === undefined) return;
-  played.push({ ...operation, machine: world.machines.indexOf(machine), vm: world.vms.indexOf(vm) });
+  played.push({
+    ...operation,
+    machine: world.machines.indexOf(machine),
+    vm: world.vms.indexOf(vm),
+  });
   world.note(`--- ${kind}: ${machine.name} ${vm.name}`);
   if ((await act({ world, machine, vm, amount })) === false) return;
   world.count(kind);

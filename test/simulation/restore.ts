@@ -45,7 +45,8 @@ export async function restoreStore(world: World, { pauses }: { pauses: boolean }
   );
   if (pauses) await command(world, "reclaim pause", (central) => pauseReclaim(central, "restore"));
   await sleep(SETTLED - 10_000);
-  const isMember = (node: Machine) => node.serving?.member.joined() !== undefined && !node.path.isCut;
+  const isMember = (node: Machine) =>
+    node.serving?.member.joined() !== undefined && !node.path.isCut;
   const reachable = world.nodes().filter((node) => isMember(node) && !store.isDown);
   await sleep(10_000);
   for (const { ip, witnesses } of lost)

@@ -13,9 +13,11 @@ export function duplicateIn(world: World): string | undefined {
     // A block's first, second and last address are given to nobody.
     if (world.undetectable.has(ip) || [0, 1, 7].includes(ADDRESSES.indexOf(ip) % 8)) continue;
     const [one, other] = nodes.filter(({ node }) => node.has(ip));
-    if (other !== undefined) return `${ip} is in the pools of ${one!.node.name} and ${other.node.name}`;
+    if (other !== undefined)
+      return `${ip} is in the pools of ${one!.node.name} and ${other.node.name}`;
     const [first, second] = nodes.filter(({ leases }) => leases.includes(ip));
-    if (second !== undefined) return `${ip} is leased on ${first!.node.name} and on ${second.node.name}`;
+    if (second !== undefined)
+      return `${ip} is leased on ${first!.node.name} and on ${second.node.name}`;
   }
   return undefined;
 }

@@ -6,4 +6,5 @@ import { bundleSimulation } from "./bundle.ts";
 
 const program = await bundleSimulation("run");
 const options = ["--failure", program.replace(/run\.mjs$/, "failure"), ...process.argv.slice(2)];
-process.exitCode = spawnSync(process.execPath, [program, ...options], { stdio: "inherit" }).status ?? 1;
+process.exitCode =
+  spawnSync(process.execPath, [program, ...options], { stdio: "inherit" }).status ?? 1;

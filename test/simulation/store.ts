@@ -4,7 +4,15 @@ import { BrokerError } from "#core/errors.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { checkTransaction } from "#cluster/check-transaction.ts";
 import { Keys } from "#cluster/keys.ts";
-import type { Entry, Observation, Observed, Outcome, Session, Store, Transaction } from "#cluster/store.ts";
+import type {
+  Entry,
+  Observation,
+  Observed,
+  Outcome,
+  Session,
+  Store,
+  Transaction,
+} from "#cluster/store.ts";
 import { subscribe } from "#cluster/subscribe.ts";
 import { pause } from "#io/wait.ts";
 import { currentProcess, outside, sleep, time } from "./time.ts";
@@ -30,7 +38,8 @@ export interface StorePath {
   answersToLose: number;
 }
 
-const byBytes = (one: string, other: string) => Buffer.compare(Buffer.from(one), Buffer.from(other));
+const byBytes = (one: string, other: string) =>
+  Buffer.compare(Buffer.from(one), Buffer.from(other));
 
 const copyOf = ({ revision, entries, sessions, made }: Snapshot): Snapshot => ({
   revision,
@@ -188,12 +197,16 @@ export function connect(server: StoreServer, path: StorePath): CentralStore {
     };
   }
 
-  async function* watch(prefix: string, from: bigint, signal: AbortSignal): AsyncIterable<Observation> {
+  async function* watch(
+    prefix: string,
+    from: bigint,
+    signal: AbortSignal,
+  ): AsyncIterable<Observation> {
     const over = AbortSignal.any([signal, closed.signal]);
     const { state } = server;
     const { promise: aborted, resolve: abort } = Promise.withResolvers<void>();
     over.addEventListener("abort", () => abort(), { once: true });
-    for (let seen = from; !over.aborted; ) {
+    for (let seen = from; !over.aborted;) {
       if (isAway()) await pause(500, over);
       else if (server.state !== state || seen < server.logBegins)
         return yield { restart: true } as const;
@@ -216,7 +229,9 @@ export function connect(server: StoreServer, path: StorePath): CentralStore {
     get: (keys) => call(() => keys.map((key) => server.get(key))),
     range: (prefix, { limit, after }) =>
       call(() => {
-        const all = server.under(prefix).filter(({ key }) => after === undefined || byBytes(key, after) > 0);
+        const all = server
+          .under(prefix)
+          .filter(({ key }) => after === undefined || byBytes(key, after) > 0);
         const { revision } = server.state;
         return { entries: all.slice(0, limit), revision, more: all.length > limit };
       }),

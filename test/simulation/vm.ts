@@ -51,7 +51,8 @@ export class Vm {
   shutDown(): void {
     const { host, mac, ip } = this;
     const port = this.#tap?.port;
-    if (ip !== undefined) void host?.process.run(() => host.serving?.vms.release({ mac, ip }, port));
+    if (ip !== undefined)
+      void host?.process.run(() => host.serving?.vms.release({ mac, ip }, port));
     this.stop();
   }
 
@@ -64,7 +65,9 @@ export class Vm {
     const { name, mac } = this;
     const { port } = tap;
     if (!tap.isAnnounced) {
-      await broker.leasing.submit("RESERVE", (ledger) => decideSetVm(ledger, { name, macs: [mac] }));
+      await broker.leasing.submit("RESERVE", (ledger) =>
+        decideSetVm(ledger, { name, macs: [mac] }),
+      );
       tap.isAnnounced = true;
     }
     if (this.#tap !== tap) return;
