@@ -11,24 +11,43 @@ import { movePorts } from "#broker/start/move-ports.ts";
 import { runTasks } from "#broker/task.ts";
 import { Health } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
+import type { Config } from "#config/load.ts";
+import type { Ip } from "#core/address/address.ts";
 import { siteOfPool } from "#core/address/node-site.ts";
 import { parsePrefix } from "#core/address/prefix.ts";
+import type { PeerList } from "#core/cluster/peer-routes.ts";
 import { decideReboot } from "#core/decide/reboot.ts";
 import type { BusinessEvent } from "#core/events.ts";
 import type { Facts } from "#core/holdings/verdict.ts";
-import { openMemoryStore } from "#test/kit/memory-store.ts";
+import type { LinkWitness } from "#core/ports.ts";
+import type { PoolFile } from "#state/pool-file.ts";
+import type { bootKernel } from "#test/kit/fake-bridge.ts";
+import { type MemoryDisk, openMemoryStore } from "#test/kit/memory-store.ts";
 import { quietTelemetry, servicesOn } from "#test/kit/services-on.ts";
 import { writeSlowly } from "./edges.ts";
-import type { Machine } from "./machine.ts";
 import { sleep, time } from "./time.ts";
 
 /** How long the bridge and the firewall take to follow pool.json. */
 const SET_UP = 30;
 const { metrics } = quietTelemetry();
 
+export interface BrokerHost {
+  readonly name: string;
+  readonly address: Ip;
+  readonly config: Config;
+  readonly kernel: ReturnType<typeof bootKernel>;
+  readonly bootId: string;
+  readonly ledger: MemoryDisk;
+  readonly world: { count(kind: string): void; changed(): void };
+  pool(): PoolFile | undefined;
+  link(): LinkWitness;
+  note(text: string): void;
+  notePeers(list: PeerList | undefined): void;
+}
+
 export type Broker = Awaited<ReturnType<typeof startBroker>>;
 
-function telemetryOf(machine: Machine): Telemetry {
+function telemetryOf(machine: BrokerHost): Telemetry {
   const write = (...parts: unknown[]) => machine.note(String(parts.at(-1)));
   function record(event: BusinessEvent) {
     machine.note(JSON.stringify(event));
@@ -38,7 +57,7 @@ function telemetryOf(machine: Machine): Telemetry {
   return { log, metrics, record, recordSoon: record } as unknown as Telemetry;
 }
 
-export async function startBroker(machine: Machine) {
+export async function startBroker(machine: BrokerHost) {
   const changed = () => machine.world.changed();
   const { config, kernel, bootId, name: node } = machine;
   const recorded = machine.pool()!;

@@ -1,6 +1,6 @@
 // Bundles the simulation: the product's sources as they are, but for edges.ts and any planted bug.
 
-import { join, resolve } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { type Plugin, build } from "esbuild";
 import { planting } from "#test/torture/cluster/planted-program.ts";
 import type { Edit } from "#test/torture/planted.ts";
@@ -8,13 +8,25 @@ import type { Edit } from "#test/torture/planted.ts";
 const ROOT = resolve(import.meta.dirname, "../..");
 const EDGES = join(import.meta.dirname, "edges.ts");
 
+/** The functions that edges.ts replaces, by their modules. */
+const REPLACED: Record<string, string> = {
+  "open-store.ts": "openCentralStore",
+  "instance-lock.ts": "lockProvisioning",
+  "read-bounded.ts": "readBounded, readBoundedSync",
+  "replace-file.ts": "replaceFile",
+};
+
 const simulatedEdges: Plugin = {
   name: "simulated edges",
   setup(bundler) {
-    const filter = /\/(open-store|instance-lock|read-bounded|replace-file)\.ts$/;
-    bundler.onResolve({ filter }, ({ importer }) =>
-      importer === EDGES ? undefined : { path: EDGES },
-    );
+    const filter = new RegExp(`/(${Object.keys(REPLACED).join("|")})$`);
+    bundler.onLoad({ filter }, ({ path, suffix }) => {
+      if (suffix !== "") return undefined;
+      const [real, edges] = [`${path}?real`, EDGES].map((one) => JSON.stringify(one));
+      return {
+        contents: `export * from ${real}; export { ${REPLACED[basename(path)]} } from ${edges};`,
+      };
+    });
   },
 };
 

@@ -1,13 +1,8 @@
-// The simulation's bundle has this in the place of the product's modules that reach the disk and the store.
+// The simulation's bundle has these in the place of the product's functions that reach the disk and the store.
 
 import type { CentralStore } from "#cluster/central-store.ts";
 import { MEMBER_FILE } from "#state/member-file.ts";
 import { currentProcess, sleep, time } from "./time.ts";
-
-export * from "#cluster/open-store.ts";
-export * from "#state/instance-lock.ts";
-export * from "#state/read-bounded.ts";
-export * from "#state/replace-file.ts";
 
 /** The files of all machines, by path. */
 export const files = new Map<string, string>();

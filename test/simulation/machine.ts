@@ -18,12 +18,21 @@ import type { MemoryDisk } from "#test/kit/memory-store.ts";
 import { defaults } from "#test/kit/services-on.ts";
 import { type Broker, startBroker } from "./broker.ts";
 import { files, stores } from "./edges.ts";
-import { type StorePath, connect } from "./store.ts";
+import { type StorePath, type StoreServer, connect } from "./store.ts";
 import { Process, sleep, time } from "./time.ts";
-import type { World } from "./world.ts";
 
 /** Three ARP requests. */
 const ARP_TIME = 300;
+
+interface Surroundings {
+  readonly store: StoreServer;
+  readonly machines: readonly Machine[];
+  readonly vms: readonly { readonly host: Machine | undefined; stop(): void }[];
+  note(text: string): void;
+  count(kind: string): void;
+  changed(): void;
+  fail(message: string): void;
+}
 
 export class Machine {
   readonly name: string;
@@ -41,11 +50,11 @@ export class Machine {
   routes: readonly { readonly node: string; readonly block: Prefix }[] = [];
   routesSince = 0;
   process = new Process("none");
-  readonly world: World;
+  readonly world: Surroundings;
   #broker: Broker | undefined;
   #parsed: { text: string; file: PoolFile; holdings: Holdings } | undefined;
 
-  constructor(world: World, number: number) {
+  constructor(world: Surroundings, number: number) {
     this.world = world;
     this.name = `node-${number}`;
     this.address = ip(`192.0.2.${10 + number}`);

@@ -19,7 +19,10 @@ export const ADDRESSES = Array.from({ length: Number(prefixSize(RANGE)) }, (_, h
 
 export class World {
   readonly store = new StoreServer();
-  readonly machines = Array.from({ length: MACHINES }, (_, at) => new Machine(this, at + 1));
+  readonly machines: readonly Machine[] = Array.from(
+    { length: MACHINES },
+    (_, at) => new Machine(this, at + 1),
+  );
   readonly vms = Array.from({ length: VMS }, (_, at) => new Vm(at + 1));
   readonly trace: string[] = [];
   backup: Snapshot | undefined;
