@@ -21,7 +21,7 @@ import { Grants } from "./grants.ts";
 import { guardReports } from "./guard-reports.ts";
 import { GuardTables } from "./guard-tables.ts";
 import { LinkLocals } from "./link-locals.ts";
-import { type LeaseStatic, handleLoggedFrame, ipv6Frames } from "./logged-frames.ts";
+import { type LeaseStatic, type LoggedFramesOptions, handleLoggedFrame, ipv6Frames } from "./logged-frames.ts";
 import { element } from "./port-elements.ts";
 import { PortGuards } from "./port-guards.ts";
 import { PortProblems } from "./port-problems.ts";
@@ -161,6 +161,7 @@ export function createGuards(options: GuardsOptions): Guards {
   const recovered = new WeakMap<Uint8Array, number>();
   let handler: RequestHandler | undefined;
   const ipv6 = ipv6Frames(options, new LinkLocals(bridge, tables, kernel));
+  let solicited: LoggedFramesOptions["solicited"];
   let leaseStatic: LeaseStatic | undefined;
   const watch = createPortWatch({
     kernel,
@@ -176,6 +177,7 @@ export function createGuards(options: GuardsOptions): Guards {
         isGateway: (ip) => rules.gateways.includes(ip),
         leaseStatic,
         ipv6: rules.ipv6Prefix === undefined ? undefined : ipv6,
+        solicited,
         flooded: () => (floods.isDue = true),
         serve(datagram, source, port) {
           recovered.set(datagram, port);
@@ -254,7 +256,7 @@ export function createGuards(options: GuardsOptions): Guards {
       return kernel.learnedPort(mac) ?? "unknown";
     },
     receive: (given) => void (handler = given),
-    receiveIpv6: (given) => void (ipv6.solicited = given),
+    receiveIpv6: (given) => void (solicited = given),
     logsRequests,
     reportsSources: () => checksSources() && kernel.logs !== undefined,
     portOf,

@@ -32,7 +32,6 @@ interface Ipv6Frames {
   readonly locals: LinkLocals;
   /** The IPv4 address whose twin this is. */
   readonly ipv4Of: (twin: Ip) => Ip | undefined;
-  solicited?: (frame: LoggedFrame) => void;
 }
 
 export const ipv6Frames = (
@@ -56,6 +55,8 @@ export interface LoggedFramesOptions {
   readonly flooded: () => void;
   /** Absent while IPv6 is off. */
   readonly ipv6?: Ipv6Frames | undefined;
+  /** Also after IPv6 was turned off, for packets from addresses of the old prefix. */
+  readonly solicited?: ((frame: LoggedFrame) => void) | undefined;
   /** Hands a dropped DHCP request to the server. */
   readonly serve: (datagram: Buffer, source: Ip, port: number) => void;
   readonly trouble: (error: Error) => void;
@@ -73,7 +74,7 @@ export function handleLoggedFrame(frame: LoggedFrame, options: LoggedFramesOptio
       problems.dropped({ port, mac, reason: "mac-foreign" });
     return;
   }
-  if (prefix === "solicit") return vlan === undefined ? ipv6?.solicited?.(frame) : undefined;
+  if (prefix === "solicit") return vlan === undefined ? options.solicited?.(frame) : undefined;
   const source = ipv6 && etherType === ETH_P_IPV6 ? ipv6At(frame, IPV6_SOURCE) : undefined;
   if (prefix === "local") {
     const local = source === "::" ? ipv6At(frame, IPV6_TARGET) : source;

@@ -40,7 +40,7 @@ export class OutdatedPods {
         (lease) => lease.pool === NODE_POOL && ipFamily(lease.ip) === 4 && !isCocoonVm(lease),
       );
     const pods = new Map<Ip, OutdatedPod>();
-    for (const lease of leases) {
+    for (const lease of leases.toSorted((one, other) => one.sequence - other.sequence)) {
       const addresses = await this.#addressesIn(lease.attachment.netns);
       // The plugin is still at work, or a sandbox such as gVisor has taken the addresses.
       if (addresses?.has(lease.ip) !== true) continue;
