@@ -203,6 +203,7 @@ function connectionsOf(
   const isBetweenGuests = direction === "out" && required(rule, "out")?.[0] === network.bridge;
   const peers =
     rangesIn(rule, peerField(direction))?.[0] ?? (isBetweenGuests ? network.subnets[0] : undefined);
+  if (direction === "in" && peers !== undefined && isOwn(network, peers)) return [];
   const ports = required(rule, "destinationPort");
   const protocol = required(rule, "protocol")?.[0] ?? (ports && "tcp");
   return (guests ?? [undefined]).map((some) => ({
