@@ -2,10 +2,10 @@
 
 import { existsSync, readFileSync } from "node:fs";
 import { type Ip, ipFromNumber } from "#core/address/address.ts";
-import { containsIp, formatPrefix, overlaps, parsePrefix } from "#core/address/prefix.ts";
+import { formatPrefix, overlaps, parsePrefix } from "#core/address/prefix.ts";
 import { clashes, freePart, isOnLink } from "#core/address/uplink-prefix.ts";
 import { isCloud } from "#core/platforms.ts";
-import { readIpv6Routes } from "#state/ipv6-routes.ts";
+import { routerIn } from "#state/ipv6-routes.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { ipv6Fault } from "#state/pool-ipv6.ts";
 import { refuse } from "./node-subnet.ts";
@@ -41,9 +41,7 @@ export function refuseIpv6Prefix(
         : "give a prefix that no interface of this machine is in, for example a private one such as fd00:77::/64",
     );
   }
-  const router = readIpv6Routes().find(
-    ({ destination, via }) => destination.length === 0 && containsIp(prefix, via),
-  )?.via;
+  const router = routerIn(prefix);
   if (router !== undefined)
     throw refuse(
       `${named} contains ${router}, this machine's router`,

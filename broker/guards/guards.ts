@@ -21,7 +21,12 @@ import { Grants } from "./grants.ts";
 import { guardReports } from "./guard-reports.ts";
 import { GuardTables } from "./guard-tables.ts";
 import { LinkLocals } from "./link-locals.ts";
-import { type LeaseStatic, type LoggedFramesOptions, handleLoggedFrame, ipv6Frames } from "./logged-frames.ts";
+import {
+  type LeaseStatic,
+  type LoggedFramesOptions,
+  handleLoggedFrame,
+  ipv6Frames,
+} from "./logged-frames.ts";
 import { element } from "./port-elements.ts";
 import { PortGuards } from "./port-guards.ts";
 import { PortProblems } from "./port-problems.ts";

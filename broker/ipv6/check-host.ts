@@ -10,7 +10,7 @@ import { runCommand } from "#broker/linux/command.ts";
 import { savedRules, unlessNoNftables, unlessNotInstalled } from "#broker/linux/firewall.ts";
 import { readTables, worded } from "#broker/linux/packet-filters.ts";
 import { blocksOf, managesIptables } from "#broker/setup/node-pool.ts";
-import { readIpv6Routes } from "#state/ipv6-routes.ts";
+import { hasDefaultRoute, routerIn } from "#state/ipv6-routes.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { ipv6PrefixOf } from "#state/pool-ipv6.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
@@ -55,15 +55,13 @@ export function gapNodeOf(
 export async function checkHost(node: GapNode): Promise<HostReports> {
   const host: GapHost = {
     firewalls: { ip: await readTables(4), ip6: await readTables(6) },
+    router: routerIn(node.prefix),
+    // Without a default route, guests' connections to other networks fail at once.
     lacksNat: async () => hasDefaultRoute() && !(await hasNat(node.prefix)),
     worded,
   };
   return { gaps: await findGaps(node, host), discovery: await droppedDiscovery(node, host) };
 }
-
-/** Without one, guests' connections to other networks fail at once. A VPN may cover 2000::/3 in its place. */
-export const hasDefaultRoute = (): boolean =>
-  readIpv6Routes().some(({ destination }) => destination.length <= 3);
 
 /** Whether a rule may translate the prefix's source addresses. */
 async function hasNat(prefix: Prefix): Promise<boolean> {

@@ -11,6 +11,7 @@ import {
   type Direction,
   type Firewalls,
   type GuestNetwork,
+  acceptsInbound,
   ipv4OnlyRules,
   refusesInbound,
 } from "./ipv4-only-rules.ts";
@@ -40,6 +41,8 @@ export interface GapNode extends GuestNetwork {
 
 export interface GapHost {
   readonly firewalls: Firewalls;
+  /** The host's router, if it has an address of the prefix. Only a command refuses such a prefix. */
+  readonly router: Ip | undefined;
   /** Whether guests' packets leave the node with their private source address. */
   readonly lacksNat: () => Promise<boolean>;
   /** Adds the rule's text where only its handle is known. */
@@ -48,6 +51,7 @@ export interface GapHost {
 
 export async function findGaps(node: GapNode, host: GapHost): Promise<readonly Report[]> {
   const counts = (gap: string): boolean => !node.allowed.includes(gap);
+  const prefix = formatPrefix(node.prefix);
   const dropsAll = node.manageIptables && dropsEverything(node, 6);
   const isRouted = !isPrivate(node.prefix) || node.masquerades === false;
   const isExposed = isRouted && !(node.manageIptables && node.dropsInbound === true);
@@ -56,7 +60,17 @@ export async function findGaps(node: GapNode, host: GapHost): Promise<readonly R
   // The warning about all inbound connections covers those of single rules.
   if (isExposed && inbound.length === 0) directions.push("in");
   return [
+    ...(host.router ? [problemOf("ipv6 gaps/router", { prefix, router: host.router })] : []),
     ...inbound,
+    ...(isRouted && !isExposed && counts("inbound") && acceptsInbound(node, host.firewalls)
+      ? [
+          problemOf("ipv6 gaps/inbound-accepted", {
+            gap: "inbound",
+            prefix,
+            cause: "a rule in FORWARD of ip6tables accepts them before ipv6-drop-inbound applies",
+          }),
+        ]
+      : []),
     ...(counts("drop-cidr") && !dropsAll ? dropCidrGap(node) : []),
     ...(counts("metadata") && !dropsAll ? metadataGap(node) : []),
     ...(counts("rules") ? await ruleGaps(node, host, directions) : []),

@@ -5,7 +5,8 @@ import { SECOND } from "#core/time.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import { legacyTables } from "#broker/linux/firewall.ts";
 import type { Health } from "#broker/telemetry/health.ts";
-import { checkHost, hasDefaultRoute } from "./check-host.ts";
+import { hasDefaultRoute } from "#state/ipv6-routes.ts";
+import { checkHost } from "./check-host.ts";
 import type { GapNode } from "./gaps.ts";
 
 /** A look that finds nothing changed reads no rules. */

@@ -18,6 +18,7 @@ import {
   holds,
   rangeOf,
 } from "#broker/firewall/packet.ts";
+import { FORWARD_CHAIN } from "#broker/node/desired.ts";
 
 /** Each sample walks through all rules, so their number is limited. */
 const MAX_SAMPLES = 128;
@@ -102,6 +103,14 @@ export function* ipv4OnlyRules(
 export const refusesInbound = (network: GuestNetwork, { ip6 }: Firewalls): boolean =>
   findDrop(operatorRules(ip6, network), sampleOf(network, { direction: "in" }, "ip6")) !==
   undefined;
+
+/** Whether a connection from an outside host to any guest passes, although the broker's rule against it stands. */
+export function acceptsInbound(network: GuestNetwork, { ip6 }: Firewalls): boolean {
+  const stands = ip6.some(({ chains }) =>
+    chains.get(FORWARD_CHAIN)?.rules.some(({ verdict }) => verdict.kind === "drop"),
+  );
+  return stands && findDrop(ip6, sampleOf(network, { direction: "in" }, "ip6"), true) === undefined;
+}
 
 /** Leaves out other programs' rules, and the default of FORWARD where the broker overrides it. */
 function operatorRules(

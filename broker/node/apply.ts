@@ -21,7 +21,7 @@ import {
   positionProblems,
 } from "./forward-problems.ts";
 import { mustExemptBridged, returnsViaHome } from "./nat-rules.ts";
-import { ipv6Obstacle, prefixOverlaps, readIpv6Host } from "./ipv6-host.ts";
+import { ipv6Obstacle, linkLocalProblems, prefixOverlaps, readIpv6Host } from "./ipv6-host.ts";
 import { desiredDualStack, ipv6ForwardingKey } from "./ipv6.ts";
 import {
   NODE_TABLES,
@@ -217,6 +217,7 @@ async function look(
     found: [
       ...overlapProblems(network, links, ports.sysctls),
       ...prefixOverlaps(network, links),
+      ...linkLocalProblems(network, ports.sysctls),
       ...(rules === undefined
         ? []
         : [

@@ -92,3 +92,19 @@ export function prefixOverlaps(
     return [{ item: `IPv6 network of ${name}`, error }];
   });
 }
+
+/** Guests' link-local traffic stays on the bridge, where ip6tables sees it only with this switch. */
+export function linkLocalProblems(
+  network: NodeNetwork,
+  sysctls: NodeSysctls,
+): readonly NodeProblem[] {
+  const filters = (program: string) => sysctls.read(`net/bridge/bridge-nf-call-${program}`) === "1";
+  const drops = network.dropInternalAccess && network.manageIptables;
+  if (!drops || !filters("iptables") || filters("ip6tables")) return [];
+  const error = new BrokerError(
+    "invalid-config",
+    "drop-internal-access does not cover link-local addresses: br_netfilter is on only for IPv4",
+    { hint: "sysctl -w net.bridge.bridge-nf-call-ip6tables=1" },
+  );
+  return [{ item: "br_netfilter for IPv6", error }];
+}

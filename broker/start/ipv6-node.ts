@@ -109,9 +109,7 @@ function uplinkProxy(
       const leased = [...services.ledger.leases()]
         .filter(({ ip, routed }) => routed && blocks.some(({ subnet }) => containsIp(subnet, ip)))
         .map(({ ip }) => ip);
-      // The gateway of a moved address belongs to that address's first node.
-      const gateways = blocks.flatMap(({ state, gateway }) => (state === "hosted" ? [] : gateway));
-      return prefix === undefined ? [] : [...gateways, ...leased].map((ip) => twinOf(prefix, ip));
+      return prefix === undefined ? [] : leased.map((ip) => twinOf(prefix, ip));
     },
     proxy: proxyKeeper(netlink, 6),
     announce({ index, mac }, ip) {

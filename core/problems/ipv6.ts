@@ -38,6 +38,16 @@ export const IPV6_PROBLEMS = {
     advice: "refuse these connections, and save the rule for the next boot",
     run: `ip6tables -I FORWARD -o {bridge} ! -s {prefix} ${REFUSE}`,
   },
+  "ipv6 gaps/inbound-accepted": {
+    ...INBOUND,
+    advice: "limit that rule to the addresses and ports that you want open",
+  },
+  "ipv6 gaps/router": {
+    severity: "problem",
+    what: "A VM or pod may get the IPv6 address of this node's router",
+    why: "{prefix} contains {router}",
+    advice: "choose a free part of that network as the prefix",
+  },
   "ipv6 gaps/drop-all": {
     ...PAST_DROP_CIDR,
     run: `cocoon-net {setUp} --drop-cidr {all},::/0 && ${RELOAD}`,

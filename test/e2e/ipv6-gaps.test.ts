@@ -39,6 +39,11 @@ test("a global prefix: inbound connections, the operator's rules and drop-cidr",
   await sh(node, `ip6tables -I FORWARD -d ${twin} -p ipv6-icmp -j ACCEPT`);
   await reaches(node.uplink, twin);
   await sh(node, `ip6tables -D FORWARD -d ${twin} -p ipv6-icmp -j ACCEPT`);
+  await sh(node, "ip6tables -I FORWARD -o cni0 -j ACCEPT");
+  await expect
+    .poll(async () => JSON.stringify(await problemsOf(node)), WAIT)
+    .toContain("accepts them before");
+  await sh(node, "ip6tables -D FORWARD 1");
   await untilQuiet(node);
 
   await sh(
@@ -150,8 +155,14 @@ test("drop-internal-access covers link-local addresses without a prefix, until i
   }
   await sh(
     node,
-    "sysctl -qw net.bridge.bridge-nf-call-iptables=1 net.bridge.bridge-nf-call-ip6tables=1",
+    "sysctl -qw net.bridge.bridge-nf-call-iptables=1 net.bridge.bridge-nf-call-ip6tables=0",
   );
+  await reaches(net.one, "fe80::11%eth0");
+  const remedy = await waitFor(
+    async () => /sysctl -w [\w.=-]+ip6tables=1/.exec(JSON.stringify(await node.status()))?.[0],
+    { what: "the remedy" },
+  );
+  await sh(node, remedy);
   expect(await answers({ namespace: net.one }, "fe80::11%eth0")).toBe(false);
   await node.cocoonNet("adopt", "--drop-internal-access=false");
   process.kill(node.broker.pid(), "SIGHUP");

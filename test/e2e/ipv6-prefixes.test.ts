@@ -13,7 +13,9 @@ import { type Shell, answers, bootVm, sh } from "./linux-vm.ts";
 const WAIT = { timeout: 60_000 };
 const shown = (shell: Shell, command: string) => expect.poll(() => sh(shell, command), WAIT);
 const podReports = async (node: ServingNode) =>
-  ((await node.status()).problems ?? []).flatMap(({ code, why }) => (code === "ipv6-pods" ? why : []));
+  ((await node.status()).problems ?? []).flatMap(({ code, why }) =>
+    code === "ipv6-pods" ? why : [],
+  );
 
 test("a free part of the uplink's /64 works as the prefix, and teardown ends the node's answers", async () => {
   await using node = await startNode({ adopt: ["--manage-iptables"] });
@@ -46,7 +48,9 @@ test("a free part of the uplink's /64 works as the prefix, and teardown ends the
   await node.broker.stop();
   await node.cocoonNet("teardown", "--force", "--yes");
   expect(await sh(node, "ip -6 neighbour show proxy")).toBe("");
-  expect(await sh(node, "sysctl -n net.ipv6.conf.all.proxy_ndp net.ipv6.neigh.eth0.proxy_delay")).toBe("0\n80\n");
+  expect(
+    await sh(node, "sysctl -n net.ipv6.conf.all.proxy_ndp net.ipv6.neigh.eth0.proxy_delay"),
+  ).toBe("0\n80\n");
 });
 
 const HOLD = `
@@ -95,14 +99,18 @@ test("after a change of the setting, connections from old addresses fail at once
   for (const guest of [pod, vm]) {
     await sh(guest, "ip -6 neighbour flush dev eth0");
     expect(await connect(guest, FAR, 30)).toBe("refused");
-    expect((await guest.namespace.attempt(["ping", "-c1", "-W30", FAR])).stdout).toMatch(/Destination unreachable/);
+    expect((await guest.namespace.attempt(["ping", "-c1", "-W30", FAR])).stdout).toMatch(
+      /Destination unreachable/,
+    );
   }
   await callBridge(node, "ADD", net.fresh);
   await reaches(net.fresh, FAR);
-  await expect.poll(() => podReports(node), WAIT).toEqual([
-    `${net.early.name} (10.94.0.2) started before the node had its prefix`,
-    `${net.old.name} (10.94.0.3) started with a prefix that the node no longer has`,
-  ]);
+  await expect
+    .poll(() => podReports(node), WAIT)
+    .toEqual([
+      `${net.early.name} (10.94.0.2) started before the node had its prefix`,
+      `${net.old.name} (10.94.0.3) started with a prefix that the node no longer has`,
+    ]);
   const listed = Object.fromEntries((await node.leases()).map(({ ip, ipv6 }) => [ip, ipv6]));
   expect(listed).toMatchObject({ "10.94.0.2": undefined, "10.94.0.3": undefined });
   expect(Object.values(listed).filter(Boolean)).toHaveLength(2);
@@ -111,7 +119,9 @@ test("after a change of the setting, connections from old addresses fail at once
   await shown(vm, "ip -6 route show default").toBe("");
   await expect.poll(() => connect({ namespace: net.fresh }, FAR), WAIT).toBe("refused");
   await callBridge(node, "DEL", net.old, result);
-  await expect.poll(() => podReports(node), WAIT).toEqual([expect.stringContaining(net.fresh.name)]);
+  await expect
+    .poll(() => podReports(node), WAIT)
+    .toEqual([expect.stringContaining(net.fresh.name)]);
   await node.broker.stop();
   await node.cocoonNet("teardown", "--force", "--yes");
   expect(await sh(node, "nft list tables")).not.toContain("cocoon-net");

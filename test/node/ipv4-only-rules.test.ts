@@ -24,12 +24,19 @@ function filter(lines: readonly string[]) {
 
 const gaps = (ipv4: readonly string[], ipv6: readonly string[] = [], manageIptables = true) =>
   [
-    ...ipv4OnlyRules({ ...NETWORK, manageIptables }, { ip: filter(ipv4), ip6: filter(ipv6) }, ["out", "in", "node"]),
+    ...ipv4OnlyRules({ ...NETWORK, manageIptables }, { ip: filter(ipv4), ip6: filter(ipv6) }, [
+      "out",
+      "in",
+      "node",
+    ]),
   ].map(({ match }) => match.join(" "));
 
 test.each([
   ["-A FORWARD -s 10.9.0.5/32 -j DROP", "FORWARD -i cni0 -s fd00::a09:5/128"],
-  ["-A FORWARD -i cni0 -p tcp -m multiport --dports 25,465:587 -j REJECT", "FORWARD -i cni0 -p tcp -m multiport --dports 25,465:587"],
+  [
+    "-A FORWARD -i cni0 -p tcp -m multiport --dports 25,465:587 -j REJECT",
+    "FORWARD -i cni0 -p tcp -m multiport --dports 25,465:587",
+  ],
   ["-A FORWARD -s 10.0.0.0/8 ! -d 10.0.0.0/8 -j DROP", "FORWARD -i cni0"],
   ["-A FORWARD -i cni0 -d 192.168.0.0/16 -j DROP", "FORWARD -i cni0 -d"],
   ["-A FORWARD -i cni0 -o cni0 -j DROP", "FORWARD -i cni0 -d fd00::a09:0/120"],
@@ -63,7 +70,10 @@ test("only an IPv6 rule for the same connections closes a gap", () => {
 });
 
 test("a block list is one gap, and does not hide the rule after it", () => {
-  const list = Array.from({ length: 250 }, (_, host) => `-A FORWARD -i cni0 -d 198.51.100.${host}/32 -j DROP`);
+  const list = Array.from(
+    { length: 250 },
+    (_, host) => `-A FORWARD -i cni0 -d 198.51.100.${host}/32 -j DROP`,
+  );
   expect(gaps([...list, "-A FORWARD -s 10.9.0.5/32 -j DROP"])).toEqual([
     "FORWARD -i cni0 -d",
     "FORWARD -i cni0 -s fd00::a09:5/128",
