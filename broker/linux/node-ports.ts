@@ -1,7 +1,7 @@
 // The machine as node set-up needs it: links, sysctls, iptables and what must outlive the broker.
 
 import type { Family } from "#core/address/address.ts";
-import type { ChainName, NodeFirewall, NodePorts } from "#broker/node/machine.ts";
+import type { NodeFirewall, NodePorts } from "#broker/node/machine.ts";
 import { readBootId } from "./boot.ts";
 import { legacyTableSizes, nftChainSizes } from "./chain-sizes.ts";
 import { legacyTables, openFirewall } from "./firewall.ts";
@@ -69,12 +69,13 @@ export function rememberNodePorts(ports: NodePorts, setsPort?: number): NodePort
 
 /** The sizes of nftables chains are read again only after a notification. */
 function rememberSizes(rules: ChangeCount, family: Family): NonNullable<NodeFirewall["sizes"]> {
-  let known: { count: number | undefined; chains: readonly ChainName[]; sizes: string } | undefined;
+  let known: { count: number | undefined; names: string; sizes: string } | undefined;
   return (backend, chains) => {
     if (backend === "legacy") return legacyTableSizes(family);
     const count = rules.count();
-    if (count === undefined || known?.count !== count || known.chains !== chains)
-      known = { count, chains, sizes: nftChainSizes(chains, family) };
+    const names = JSON.stringify(chains);
+    if (count === undefined || known?.count !== count || known.names !== names)
+      known = { count, names, sizes: nftChainSizes(chains, family) };
     return known.sizes;
   };
 }

@@ -54,9 +54,10 @@ export function openSysctls(): NodeSysctls & Disposable {
     read(key) {
       try {
         return readOpen(key);
-      } catch {
-        // The file of a deleted or renamed link fails, even if a new link has that name. A plain read has the answer or the error.
+      } catch (thrown) {
         const fd = files.get(key);
+        if (fd === undefined && hasCode(thrown, "ENOENT")) return undefined;
+        // The file of a deleted or renamed link fails, even if a new link has that name. A plain read has the answer or the error.
         if (fd !== undefined) closeSync(fd);
         files.delete(key);
         return sysctls.read(key);
