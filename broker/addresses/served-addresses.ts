@@ -36,13 +36,14 @@ interface Plan {
 export class ServedAddresses {
   /** Its ranges follow each change, so read them at each use. */
   readonly pool: Pool;
+  /** The same object. */
+  readonly #pool: { sets: Pool["sets"] };
   readonly #leases: () => Iterable<Lease>;
   readonly #listeners: ((changes: readonly PoolChange[]) => void)[] = [];
   #listed: PoolFile;
   #writing: PoolFile | undefined;
   #plan: Plan;
   #leaving: ReadonlySet<Ip> = new Set();
-  #sets: Pool["sets"];
   /** What the last set-up has covered, and the running one. Undefined: the node is set up for all. */
   #ready: RangeSet | undefined;
   #covering: RangeSet | undefined;
@@ -55,14 +56,8 @@ export class ServedAddresses {
     this.#leases = leases;
     this.#listed = file;
     this.#plan = { file, dropped: [], leaving: [], ranges: whole.sets.flat() };
-    this.#sets = whole.sets;
-    const sets = (): Pool["sets"] => this.#sets;
-    this.pool = {
-      ...whole,
-      get sets() {
-        return sets();
-      },
-    };
+    this.#pool = whole;
+    this.pool = whole;
   }
 
   /** The newest pool.json. */
@@ -149,7 +144,7 @@ export class ServedAddresses {
       this.#ready = limitTo(this.#ready ?? rangesOf(before), rangesOf(this.file));
       this.#covering &&= limitTo(this.#covering, rangesOf(this.file));
     }
-    this.#sets = [limitTo(limitTo(this.#plan.ranges, this.#ready), next?.ranges)];
+    this.#pool.sets = [limitTo(limitTo(this.#plan.ranges, this.#ready), next?.ranges)];
     for (const listener of this.#listeners) listener(changes);
   }
 }

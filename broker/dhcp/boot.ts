@@ -20,19 +20,17 @@ const HTTP_CLIENT = "HTTPClient";
 
 /** What the client is, the most specific first. Empty for an operating system. */
 export function bootClientOf(from: OptionMap): readonly BootClient[] {
-  const textOf = (code: number): string | undefined => {
-    const bytes = from.get(code);
-    return bytes && text.decode(bytes);
-  };
   const kinds: BootClient[] = [];
-  if (from.has(IPXE_FEATURES) || textOf(USER_CLASS) === "iPXE") kinds.push("ipxe");
+  if (from.has(IPXE_FEATURES) || textOf(from.get(USER_CLASS)) === "iPXE") kinds.push("ipxe");
   const types = from.get(ARCHITECTURE);
   const type = types && uint16.decode(types.subarray(0, 2));
-  if (textOf(VENDOR_CLASS)?.startsWith(HTTP_CLIENT) === true) kinds.push("uefiHttp", "uefi");
+  if (textOf(from.get(VENDOR_CLASS))?.startsWith(HTTP_CLIENT) === true) kinds.push("uefiHttp", "uefi");
   else if (type === BIOS) kinds.push("bios");
   else if (type !== undefined && UEFI.has(type)) kinds.push("uefi");
   return kinds;
 }
+
+const textOf = (bytes: Uint8Array | undefined): string | undefined => bytes && text.decode(bytes);
 
 export interface BootFile {
   /** For the header's file field. */
@@ -46,9 +44,8 @@ const NO_FILE: BootFile = { name: new Uint8Array(0), onRequest: [], always: [] }
 
 /** The first file that is set for one of the client's kinds, else the common one. HTTP boot takes the first URL. */
 export function bootFileFor(kinds: readonly BootClient[], settings: DhcpSettings): BootFile {
-  const files = [...kinds.map((kind) => settings.bootFiles[kind]), settings.bootFile].filter(
-    (file) => file !== undefined,
-  );
+  const files = kinds.flatMap((kind) => settings.bootFiles[kind] ?? []);
+  if (settings.bootFile !== undefined) files.push(settings.bootFile);
   const url = kinds.includes("uefiHttp") ? files.find(isBootUrl) : undefined;
   const file = url ?? files[0];
   if (file === undefined) return NO_FILE;
