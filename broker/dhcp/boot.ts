@@ -24,7 +24,8 @@ export function bootClientOf(from: OptionMap): readonly BootClient[] {
   if (from.has(IPXE_FEATURES) || textOf(from.get(USER_CLASS)) === "iPXE") kinds.push("ipxe");
   const types = from.get(ARCHITECTURE);
   const type = types && uint16.decode(types.subarray(0, 2));
-  if (textOf(from.get(VENDOR_CLASS))?.startsWith(HTTP_CLIENT) === true) kinds.push("uefiHttp", "uefi");
+  if (textOf(from.get(VENDOR_CLASS))?.startsWith(HTTP_CLIENT) === true)
+    kinds.push("uefiHttp", "uefi");
   else if (type === BIOS) kinds.push("bios");
   else if (type !== undefined && UEFI.has(type)) kinds.push("uefi");
   return kinds;

@@ -3,12 +3,15 @@
 // An entry keeps its NAT mapping while packets use it, so a remote sender would reach the new holder. One pass walks the host's
 // whole table. Entries therefore go in the background shortly before the cool-down ends. Until then the holder may return to
 // its flows. Only an allocation of an address that is not clean yet waits for a pass, before its commit: a crash cannot skip it.
+// A pool that reuses the leases of gone VMs cleans the next ones together, before their leases end.
 
 import type { Ip } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
+import { coolingIn, reusableIn } from "#core/decide/capacity.ts";
 import type { DeleteFlows, Flow } from "#core/flow.ts";
+import { hasPort } from "#core/ledger/absence.ts";
 import { type Holding, isSameHolder, wasInUse } from "#core/ledger/same-holder.ts";
-import type { Lease } from "#core/ledger/lease.ts";
+import { type Lease, isOfGuest } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { type Change, ipOfKey } from "#core/ledger/record.ts";
 import type { Stranger } from "#core/ports.ts";
@@ -23,7 +26,7 @@ import { type ReportTrouble, whileItLasts } from "#broker/problems.ts";
 const PERIOD = 5 * SECOND;
 /** An address is cleaned when its cool-down ends within this time. */
 const LEAD_TIME = 2 * PERIOD;
-/** In a full pool, this many of the next cooling addresses share one pass. */
+/** In a full pool, this many of the next addresses share one pass. */
 const MAX_AHEAD = 256;
 /** VMs that arrive within this time share a pass, and have read their new gateway's MAC by then. */
 const SETTLE: Millis = 100;
@@ -48,6 +51,8 @@ export class StaleFlows implements Task {
   readonly #keeper: Keeper;
   /** The last holder of each address that is not leased and may still have flows. */
   readonly #stale = new Map<Ip, Holding>();
+  /** The leased addresses whose VM is gone and whose flows are deleted, each with the {@link #departure} of that time. */
+  readonly #cleaned = new Map<Ip, string>();
   /** The addresses of each running background pass. */
   readonly #running = new Set<Set<Ip>>();
   /** See {@link restartFlows}. */
@@ -89,14 +94,18 @@ export class StaleFlows implements Task {
     let isShort = false;
     for (const [ip, before] of leasesBefore(inverses)) {
       const lease = this.#options.ledger.lease(ip);
+      if (!this.#isCleaned(before)) this.#cleaned.delete(ip);
       if (lease?.state !== "leased") continue;
       for (const targets of this.#running) targets.delete(ip);
       if (this.#hasOthersFlows(lease, before)) needed.add(ip);
-      isShort ||= before?.state === "cooling" && !isSameHolder(before, lease);
+      isShort ||=
+        (before?.state === "cooling" || this.#cleaned.has(ip)) &&
+        before !== undefined &&
+        !isSameHolder(before, lease);
     }
     if (this.#isFailing) return undefined;
     const failed = (thrown: unknown): void => this.#failed(thrown);
-    const ahead = isShort ? this.#nextCooling(needed.size > 0) : [];
+    const ahead = isShort ? this.#next(needed.size > 0) : [];
     if (needed.size > 0) return this.#clean(ahead, (ip) => needed.has(ip)).catch(failed);
     if (ahead.length > 0) this.#clean(ahead).catch(failed);
     return undefined;
@@ -107,7 +116,7 @@ export class StaleFlows implements Task {
     const wasIdle = this.#stale.size === 0;
     for (const [ip, before] of leasesBefore(inverses)) {
       if (this.#options.ledger.lease(ip)?.state === "leased") this.#stale.delete(ip);
-      else if (before?.state === "leased") this.#stale.set(ip, before);
+      else if (before?.state === "leased" && !this.#cleaned.delete(ip)) this.#stale.set(ip, before);
     }
     if (wasIdle && this.#stale.size > 0) this.#keeper.touch();
   }
@@ -125,6 +134,7 @@ export class StaleFlows implements Task {
     if (before?.state === "leased")
       return (
         before.sequence !== lease.sequence &&
+        !this.#cleaned.has(lease.ip) &&
         !wasInUse(lease, before) &&
         !isSameHolder(before, lease)
       );
@@ -133,21 +143,34 @@ export class StaleFlows implements Task {
     return last === undefined ? !this.#isFirstPassDone : !isSameHolder(last, lease);
   }
 
-  /**
-   * A full pool reuses cooling addresses, oldest first. The older half is cleaned together, once the addresses that come next
-   * need it or a pass runs anyway.
-   */
-  #nextCooling(isPassDue: boolean): readonly Ip[] {
+  /** Changes when the lease's VM returns, and when it leaves again. Undefined unless the VM is gone. */
+  #departure(lease: Lease | undefined): string | undefined {
+    const { ports } = this.#options.ledger;
+    if (lease === undefined || !isOfGuest(lease) || hasPort(ports, lease.mac)) return undefined;
+    return `${lease.sequence} ${ports.placement(lease.mac)?.departedAt}`;
+  }
+
+  #isCleaned(lease: Lease | undefined): boolean {
+    const departure = lease && this.#cleaned.get(lease.ip);
+    return departure !== undefined && departure === this.#departure(lease);
+  }
+
+  /** A full pool reuses cooling addresses, and then the leases of gone VMs. */
+  #next(isPassDue: boolean): readonly Ip[] {
     if (!isPassDue && this.#running.size > 0) return [];
-    const { ledger } = this.#options;
+    const { ledger, pool } = this.#options;
     const cooling = Iterator.from(ledger.cooling())
       .take(2 * MAX_AHEAD)
       .filter(({ ip, sticky }) => sticky === undefined && ledger.reservations.at(ip) === undefined)
-      .map(({ ip }) => ip)
       .toArray();
-    const isStale = (ip: Ip): boolean => this.#stale.has(ip);
-    const isDue = isPassDue || cooling.slice(0, cooling.length >> 2).some(isStale);
-    return isDue ? cooling.slice(0, cooling.length >> 1).filter(isStale) : [];
+    const next = olderHalf(cooling, isPassDue, ({ ip }) => this.#stale.has(ip));
+    // Listing the gone VMs costs more than an allocation, so it waits until few of them are clean.
+    const quarter = Math.min(2 * MAX_AHEAD, ledger.countAbsent("gone")) >> 2;
+    if (!isPassDue && this.#cleaned.size > quarter) return next;
+    const gone = pool.sets
+      .filter((set) => coolingIn(ledger, set).next().done === true)
+      .flatMap((set) => [...reusableIn(ledger, set).take(2 * MAX_AHEAD)]);
+    return [...next, ...olderHalf(gone, isPassDue, (lease) => !this.#isCleaned(lease))];
   }
 
   /** A reserved address keeps its flows until another holder takes it. */
@@ -181,11 +204,15 @@ export class StaleFlows implements Task {
     return this.#stale.size > 0 ? PERIOD : undefined;
   }
 
-  /** One pass. An address of `idle` is spared from the moment it is leased. */
+  /** One pass. An address of `idle` is spared from the moment it gets a holder, or its gone VM returns. */
   async #clean(idle: readonly Ip[], isAlsoDue: (ip: Ip) => boolean = () => false): Promise<void> {
+    const { ledger } = this.#options;
     const targets = new Set(idle);
+    const departures = new Map(idle.map((ip) => [ip, this.#departure(ledger.lease(ip))]));
+    const isIdle = (ip: Ip): boolean =>
+      targets.has(ip) && departures.get(ip) === this.#departure(ledger.lease(ip));
     const foreign = new Set(this.#options.strangers().map(({ ip }) => ip));
-    const isDue = (ip: Ip): boolean => (targets.has(ip) || isAlsoDue(ip)) && !foreign.has(ip);
+    const isDue = (ip: Ip): boolean => (isIdle(ip) || isAlsoDue(ip)) && !foreign.has(ip);
     this.#running.add(targets);
     try {
       await this.#options.deleteFlows(
@@ -198,7 +225,11 @@ export class StaleFlows implements Task {
     } finally {
       this.#running.delete(targets);
     }
-    for (const ip of targets) this.#stale.delete(ip);
+    for (const [ip, departure] of departures) {
+      if (!isIdle(ip)) continue;
+      if (departure === undefined) this.#stale.delete(ip);
+      else this.#cleaned.set(ip, departure);
+    }
   }
 
   /** The task repeats the first pass, and reports if that fails too. */
@@ -207,6 +238,17 @@ export class StaleFlows implements Task {
     this.#isFirstPassDone = false;
     this.#keeper.touch();
   }
+}
+
+/** The leases are reused in this order. The older half is cleaned together, once the next ones need it or a pass runs anyway. */
+function olderHalf(
+  leases: readonly Lease[],
+  isPassDue: boolean,
+  hasFlows: (lease: Lease) => boolean,
+): readonly Ip[] {
+  const isDue = isPassDue || leases.slice(0, leases.length >> 2).some(hasFlows);
+  const due = isDue ? leases.slice(0, leases.length >> 1).filter(hasFlows) : [];
+  return due.map(({ ip }) => ip);
 }
 
 /** A TCP connection that works would not survive a change of its source address. */

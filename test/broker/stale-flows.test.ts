@@ -1,10 +1,11 @@
 // When an address's conntrack entries go, and which allocations wait for that.
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { ip } from "#core/address/address.ts";
+import { type Mac, ip } from "#core/address/address.ts";
 import { decideAttach } from "#core/decide/attach.ts";
-import { decideBind } from "#core/decide/vm.ts";
+import { decideBind, decideOffer } from "#core/decide/vm.ts";
 import { decideReserve } from "#core/decide/reserve.ts";
+import { decideReuse, reuseInPool } from "#core/decide/reuse.ts";
 import { decideSweep } from "#core/decide/sweep.ts";
 import { decideReleaseMac } from "#core/decide/vm-leases.ts";
 import { decideDetach } from "#core/decide/detach.ts";
@@ -45,6 +46,14 @@ function host(subnet = "10.9.0.0/29") {
   const addresses = pool(subnet);
   const kernel = { flows: [] as Flow[], passes: 0, waits: 0, atCommit: 0, isBroken: false };
   const troubles: (string | undefined)[] = [];
+  const placements = new Map<Mac, { departedAt?: number }>();
+  let departures = 0;
+  ledger.ports = {
+    canBlock: () => true,
+    isPresent: (of) => placements.has(of) && placements.get(of)?.departedAt === undefined,
+    placement: (of) => placements.get(of),
+    departed: () => placements.keys().filter((of) => placements.get(of)?.departedAt !== undefined),
+  };
   let cleaner: StaleFlows;
   let boottime = 0;
   const leasing = leasingOn(
@@ -106,6 +115,26 @@ function host(subnet = "10.9.0.0/29") {
         decideBind(ledger, addresses, request, at),
       );
       expect(bound).toMatchObject({ kind: "bound", ip: address });
+      const offer = ledger.offers.of(mac(vm));
+      if (offer !== undefined) ledger.offers.drop(offer);
+    },
+    plug: (vm: number) => void placements.set(mac(vm), {}),
+    unplug: (vm: number) => void placements.set(mac(vm), { departedAt: ++departures }),
+    /** Ends the lease of the VM that is gone longest, and offers its address to this VM. */
+    async reuse(vm: number) {
+      const reuse = reuseInPool(ledger, addresses) ?? expect.fail("no lease may end");
+      await leasing.submit("REUSE", (_, at) => decideReuse(ledger, reuse, ledger.ports, at));
+      const [cooling] = ledger.cooling();
+      if (cooling?.mac !== undefined) placements.delete(cooling.mac);
+      const open = { isClosed: false, vms: undefined };
+      const offer = decideOffer(
+        ledger,
+        addresses,
+        { mac: mac(vm) },
+        open,
+        leasing.moment(),
+      ).outcome;
+      return offer.kind === "offer" ? offer.ip : expect.fail(offer.kind);
     },
     release: (vm: number) =>
       leasing.submit("RELEASE", (_, at) => decideReleaseMac(ledger, mac(vm), at, "reused")),
@@ -228,6 +257,51 @@ test("pods that churn through a full pool never see old flows, and share passes"
   }
   expect(node.kernel.waits).toBe(1);
   expect(node.kernel.passes).toBeLessThan(40);
+});
+
+/** Every address is leased to a VM that is gone and has left a flow. VM number N has the address that ends in N. */
+async function fullOfGoneVms() {
+  const node = host("10.10.0.0/26");
+  await node.start();
+  const boot = async (vm: number, address: string) => {
+    node.plug(vm);
+    await node.bind(vm, address);
+    expect(node.kernel.flows.filter(({ original }) => original.source === address)).toEqual([]);
+    node.kernel.flows.push(flow(address, REMOTE));
+    node.unplug(vm);
+  };
+  for (let vm = 2; vm < 63; vm++) await boot(vm, `10.10.0.${vm}`);
+  return { ...node, boot };
+}
+
+test("VMs that churn through a full pool never see old flows, and share passes", async () => {
+  const node = await fullOfGoneVms();
+  for (let vm = 64; vm < 250; vm++) {
+    await node.boot(vm, await node.reuse(vm));
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+  expect(node.kernel.waits).toBe(1);
+  expect(node.kernel.passes).toBeLessThan(16);
+});
+
+test("a gone VM that returns keeps its new flows, and they go before its address is reused", async () => {
+  const node = await fullOfGoneVms();
+  await node.boot(64, await node.reuse(64));
+  const hasFlow = (address: string) =>
+    node.kernel.flows.some(({ original }) => original.source === address);
+  expect(["10.10.0.3", "10.10.0.4", "10.10.0.62"].map(hasFlow)).toEqual([false, false, true]);
+  for (const vm of [3, 4]) {
+    node.plug(vm);
+    node.kernel.flows.push(flow(`10.10.0.${vm}`, REMOTE));
+  }
+  node.unplug(3);
+  const reused = [];
+  for (let vm = 65; vm < 100; vm++) {
+    reused.push(await node.reuse(vm));
+    await node.boot(vm, reused.at(-1) ?? "");
+  }
+  expect(reused).toContain("10.10.0.3");
+  expect(hasFlow("10.10.0.4")).toBe(true);
 });
 
 test("a kernel that refuses is reported, stops no allocation, and is tried again", async () => {
