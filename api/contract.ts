@@ -168,6 +168,9 @@ export const leaseAnswer = z.object({
   port: z.optional(z.string()),
   /** Whether the VM is running, off or gone. */
   vmState: z.optional(word),
+  /** The VM's own network policy, and the one that applies. Only on a node with policies. */
+  policy: z.optional(z.string()),
+  policyInForce: z.optional(z.string()),
   cocoonID: z.optional(z.string()),
   reservedFor: z.optional(z.string()),
   hostname: z.optional(z.string()),

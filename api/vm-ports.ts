@@ -6,7 +6,12 @@ const text = z.optional(z.string());
 const count = z.optional(z.number());
 const texts = z.optional(z.array(z.string()));
 
-export const attachRequest = z.object({ mac: text, ip: text, incoming: z.optional(z.boolean()) });
+export const attachRequest = z.object({
+  mac: text,
+  ip: text,
+  incoming: z.optional(z.boolean()),
+  policy: text,
+});
 export type AttachRequest = z.infer<typeof attachRequest>;
 
 /** An incoming VM has no address here yet. The IPv6 fields exist on a node with a prefix. */
@@ -25,6 +30,9 @@ export const attachAnswer = z.object({
   ipv6Dns: texts,
   /** Linux's `ip=` parameter. */
   kernelArgs: text,
+  /** As in the list of VMs. */
+  policy: text,
+  policyInForce: text,
 });
 export type AttachAnswer = z.infer<typeof attachAnswer>;
 

@@ -2,10 +2,12 @@
 
 import * as z from "zod/mini";
 
-/** A list that is left out stays as it is. */
+/** A part that is left out stays as it is. */
 export const vmRequest = z.object({
   macs: z.optional(z.array(z.string())),
   sources: z.optional(z.array(z.string())),
+  /** Empty: the node's default. */
+  policy: z.optional(z.string()),
 });
 export type VmRequest = z.infer<typeof vmRequest>;
 
@@ -16,6 +18,12 @@ export const vmAnswer = z.object({
   addresses: z.array(z.string()),
   floating: z.array(z.string()),
   sources: z.array(z.string()),
+  /** The VM's own. */
+  policy: z.optional(z.string()),
+  /** The node's default where the VM has none, and `closed` where its own is not defined. Only on a node with policies. */
+  policyInForce: z.optional(z.string()),
+  /** How the VM could avoid the policy that the request has given it. */
+  warnings: z.optional(z.array(z.string())),
 });
 export type VmAnswer = z.infer<typeof vmAnswer>;
 

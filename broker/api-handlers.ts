@@ -10,7 +10,7 @@ import { isHandedOver } from "#core/ledger/handed-over.ts";
 import type { Lease } from "#core/ledger/lease.ts";
 import { describeLessee, isOfGroup } from "#core/ledger/static-lease.ts";
 import type { Pool } from "#core/address/range.ts";
-import type { ForgetAnswer, StatusAnswer } from "#api/contract.ts";
+import type { ForgetAnswer, LeaseAnswer, StatusAnswer } from "#api/contract.ts";
 import type { ApiHandlers, ForgetWish } from "#broker/api/handlers.ts";
 import type { CniVerb } from "#broker/cni/call.ts";
 import type { Cni } from "#broker/cni/verbs.ts";
@@ -44,6 +44,7 @@ export interface ApiHandlersOptions {
   readonly usageOf: (lease: Lease) => Promise<string | undefined>;
   readonly portOf?: PortOf;
   readonly stateOf?: StateOf;
+  readonly policyOf?: (lease: Lease) => Pick<LeaseAnswer, "policy" | "policyInForce"> | undefined;
   readonly fsck: Fsck;
   /** What status shows beside pools and serving: told by the composition. */
   readonly report: () => Promise<Omit<StatusAnswer, "serving" | "notServing" | "pool" | "pools">>;
@@ -52,6 +53,11 @@ export interface ApiHandlersOptions {
 export function createApiHandlers(options: ApiHandlersOptions): ApiHandlers {
   const { leasing, clock, cni, pool, telemetry, health } = options;
   const eventView = (event: RecordedEvent) => ({ ...event, at: event.at + clock.ahead() });
+  function withPolicy(view: LeaseAnswer): LeaseAnswer {
+    const lease = leasing.ledger.lease(view.ip as Ip);
+    const policy = lease && options.policyOf?.(lease);
+    return policy === undefined ? view : { ...view, ...policy };
+  }
   const ready = () => {
     const reason = health.notReady;
     return reason === undefined ? { ok: true } : { ok: false, reason };
@@ -75,7 +81,7 @@ export function createApiHandlers(options: ApiHandlersOptions): ApiHandlers {
       const { portOf, stateOf } = options;
       const twins = options.twins?.();
       for (const lease of leaseViews(leasing.ledger, pool, clock.ahead(), portOf, stateOf))
-        yield withTwin(twins, lease);
+        yield withTwin(twins, withPolicy(lease));
     },
     async address(asked, look) {
       const twins = options.twins?.();
@@ -89,7 +95,7 @@ export function createApiHandlers(options: ApiHandlersOptions): ApiHandlers {
       const { portOf, stateOf } = options;
       const view = addressView(leasing.ledger, pool, ip, clock.ahead(), portOf, stateOf);
       return {
-        ...withTwin(twins, view),
+        ...withTwin(twins, view.lease ? { ...view, lease: withPolicy(view.lease) } : view),
         route: { present, expected: lease?.state === "leased" && lease.routed },
         ...(mac === undefined ? {} : { neighbour: { mac } }),
         ...(usage === undefined ? {} : { usage }),

@@ -22,7 +22,7 @@ const DAEMON_GROUPS: readonly (readonly [heading: string, flags: RegExp])[] = [
     "Network and firewall:",
     /^(bridge|dns|drop-cidr|drop-internal-access|.*iptables|.*masquerade.*|.*mtu)$/,
   ],
-  ["VM security:", /^(guest-|.*-node-(access|port)$)/],
+  ["VM security:", /^(guest-|vm-policy|.*-node-(access|port)$)/],
   ["Log, metrics and history:", /^(log|metrics|history)-/],
   ["Web page:", /^web-/],
   ["Cluster:", /^(store|warm-addresses|reclaimer|rejoin|follow|platform|node-name)$/],

@@ -1,6 +1,7 @@
 // What stands under the keys: JSON that operators read too. Fields that this release does not know stay as they are.
 
 import * as z from "zod/mini";
+import { nodePoliciesSchema } from "./node-policies.ts";
 import { type Prefix, formatPrefix, parsePrefix } from "#core/address/prefix.ts";
 import {
   RECLAIM_MODES,
@@ -110,6 +111,8 @@ const nodeSchema = z.looseObject({
   gateway: z.optional(z.string()),
   /** The IPv6 prefix that it serves. */
   ipv6Prefix: z.optional(z.string()),
+  /** Absent where the node has the usual settings, and for older releases. */
+  policies: z.optional(nodePoliciesSchema),
   /** It takes further blocks when it needs them. */
   growing: z.optional(z.boolean()),
   /** Each of its addresses stands in the cloud by itself. */
@@ -200,6 +203,8 @@ const addressSchema = z.looseObject({
   cocoon: z.optional(z.object({ id: z.string(), name: z.string(), nic: z.number() })),
   /** The interface of a Cocoon VM that is attached by CNI. */
   attached: z.optional(attachedSchema),
+  /** The VM's own network policy. */
+  policy: z.optional(z.string()),
 });
 export type AddressRecord = z.infer<typeof addressSchema>;
 

@@ -10,6 +10,10 @@ import { settings } from "./schema.ts";
 export const CONFIG_FILE_LIMIT_BYTES = 256 * 1024;
 /** How many letters of an unknown key may be wrong, missing or too many for a known key to be suggested. */
 const MAX_SLIPS = 3;
+/** The keys inside these settings are the user's own names. */
+const MAP_KEYS = Object.values<Setting>(settings).flatMap(({ key, kind }) =>
+  kind === "map" ? key : [],
+);
 
 /** The file's settings by key, nested maps joined by dots. */
 export async function readConfigFile(
@@ -31,7 +35,9 @@ export async function readConfigFile(
   for (const { key, kind } of Object.values<Setting>(settings)) {
     const hasNumber = [found.get(key)].flat().some((value) => typeof value === "number");
     // A name such as 0123 or 1.10 must keep its spelling.
-    if (hasNumber && (kind === "text" || kind === "list"))
+    if (
+      kind === "map" ? Boolean(found.get(key)) : hasNumber && (kind === "text" || kind === "list")
+    )
       found.set(key, flatten("", parseYamlMap(path, text, "failsafe")).get(key));
   }
   const known = new Set(Object.values<Setting>(settings).map((setting) => setting.key));
@@ -55,7 +61,8 @@ export async function readConfigFile(
 function flatten(prefix: string, map: object): Map<string, unknown> {
   const flat = new Map<string, unknown>();
   for (const [key, value] of Object.entries(map)) {
-    if (typeof value === "object" && value !== null && !Array.isArray(value)) {
+    const isSection = typeof value === "object" && value !== null && !Array.isArray(value);
+    if (isSection && !MAP_KEYS.includes(prefix + key)) {
       for (const [inner, leaf] of flatten(`${prefix}${key}.`, value)) flat.set(inner, leaf);
     } else flat.set(prefix + key, value);
   }

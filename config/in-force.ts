@@ -23,6 +23,8 @@ export const LIVE_SETTINGS: readonly SettingName[] = [
   "dropInternalAccess",
   "ipv6DropInbound",
   "ipv6AllowGap",
+  "vmPolicy",
+  "policies",
   "dhcpLeaseSeconds",
   "dhcpDomain",
   "dhcpSearch",

@@ -6,9 +6,11 @@ import { env, pid } from "node:process";
 import { parseEnv } from "node:util";
 import * as z from "zod/mini";
 import { BrokerError } from "#core/errors.ts";
+import { parseJson } from "#core/parse-json.ts";
 import { parseSeconds, parseSwitch } from "#core/written-values.ts";
 import { readConfigFile, readSmallFile } from "./file.ts";
 import { listItems } from "./list-items.ts";
+import { checkDefaultPolicy } from "./policy-settings.ts";
 import { unknownVariableWarnings } from "./unknown-variables.ts";
 import { type Setting, variableOf } from "./value-kinds.ts";
 import { type SettingName, type SettingValues, settings } from "./schema.ts";
@@ -81,13 +83,16 @@ export async function loadConfig(input: ConfigInput = {}): Promise<Config> {
   );
   const values: Record<string, unknown> = {};
   const sources: Record<string, Source> = {};
+  const places: Record<string, string> = {};
   for (const [name, setting] of Object.entries<Setting>(settings)) {
     const given = firstGiven(name, setting, flags, environment, file, configFile);
     values[name] = checkValue(setting, given);
     sources[name] = given.source;
+    places[name] = given.place;
   }
   // Every entry went through its own schema just above.
   const checked = values as unknown as SettingValues;
+  checkDefaultPolicy(checked, places["vmPolicy"] ?? "");
   const inState = (leaf: string) => join(checked.stateDir, leaf);
   return {
     ...checked,
@@ -208,7 +213,9 @@ function checkValue(setting: Setting, given: Given): unknown {
       ? `is not a ${isItem ? "valid item" : setting.kind}`
       : issue.message;
   const value = setting.isUntold === true ? "its value" : JSON.stringify(item);
-  throw new BrokerError("invalid-config", `${given.place}: ${value} ${wrong}`, {
+  // The message about a map names the wrong part.
+  const what = setting.kind === "map" ? wrong : `${value} ${wrong}`;
+  throw new BrokerError("invalid-config", `${given.place}: ${what}`, {
     details: setting.meaning,
     hint: `correct it or leave it out (default: ${defaultInWords(setting)})`,
   });
@@ -235,6 +242,8 @@ function valueFromText(setting: Setting, { value: written, source }: Given): unk
       return typeof value === "string" ? numberFromText(setting, value) : value;
     case "list":
       return listItems(setting, value, source === "file");
+    case "map":
+      return typeof value === "string" ? (parseJson(value) ?? value) : value;
     case "text": {
       const word = typeof value === "string" ? value.toLowerCase() : value;
       const isChoice = typeof word === "string" && setting.schema._zod.values?.has(word) === true;

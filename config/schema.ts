@@ -24,6 +24,7 @@ import { ipv6Settings } from "./ipv6-settings.ts";
 import { kubernetesSettings } from "./kubernetes-settings.ts";
 import { operatorSettings } from "./operator-settings.ts";
 import { guardSettings } from "./guard-settings.ts";
+import { policySettings } from "./policy-settings.ts";
 import { serverSettings } from "./server-settings.ts";
 import { webSettings } from "./web-settings.ts";
 
@@ -148,6 +149,7 @@ export const settings = {
   }),
   ...ipv6Settings,
   ...guardSettings,
+  ...policySettings,
   durability: setting(
     "text",
     "durability",

@@ -62,8 +62,8 @@ export const storeCommands = [
 ] as const;
 export type CommandWithSettings = (typeof commandsWithSettings)[number];
 
-/** How a setting is written: a switch takes no value on the command line, a list may be repeated or joined by commas. */
-export type SettingKind = "text" | "number" | "switch" | "list";
+/** How a setting is written: a switch takes no value on the command line, a list may be repeated or joined by commas. A map has no flag, and is JSON in a variable. */
+export type SettingKind = "text" | "number" | "switch" | "list" | "map";
 
 export interface Setting<Schema extends z.ZodMiniType = z.ZodMiniType> {
   /** Name on the command line without its dashes; absent for what only file and environment can set. */

@@ -2,6 +2,7 @@
 
 import type { Registry } from "prom-client";
 import { createMetrics } from "#broker/telemetry/metrics.ts";
+import { registerRefusals } from "#broker/telemetry/policy-metrics.ts";
 import { registerProblems } from "#broker/telemetry/problem-metrics.ts";
 import { createServerMetrics } from "#serve/access/metrics.ts";
 import { code, table } from "./table.ts";
@@ -42,6 +43,7 @@ export async function metricsReference(): Promise<string> {
     async () => [],
     () => ({ trend: "unknown", text: "" }),
   );
+  registerRefusals(broker.registry, async () => new Map());
   // Some metrics are registered at the first scrape.
   await broker.text();
   const server = createServerMetrics(() => ({ pools: [], requests: 0, watches: 0 }));

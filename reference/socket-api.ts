@@ -20,10 +20,11 @@ const MEANINGS: Readonly<Record<RouteName, string>> = {
   reserve:
     "Reserves an address for `mac`, `vm` or both, or for the VM names in `floating`. Without `ip`, the broker chooses.",
   unreserve: "Removes a reservation. A lease of the address stays.",
-  vms: "`{vms}`: the `name`, `macs`, `addresses`, `floating` and `sources` of each VM record.",
+  vms: "`{vms}`: the `name`, `macs`, `addresses`, `floating` and `sources` of each VM record. On a node with policies also its own `policy`, if any, and `policyInForce`.",
   importHosts:
     "Imports `hosts`, each with two or three of `mac`, `ip` and `name`, as `vm import` does. Returns `{imported, hosts}`, with a `result` for each host. Refuses unknown keys.",
-  setVm: "Replaces the given lists of a VM's record, as `vm set` does. Refuses unknown keys.",
+  setVm:
+    "Replaces the given parts of a VM's record, as `vm set` does. It answers when the kernel enforces the `policy`; `warnings` say how the VM could avoid it. Refuses unknown keys.",
   removeVm: "Removes a VM's record and its reservations.",
   releaseVm: "Ends a VM's DHCP leases, as `vm release` does.",
   attachVm:

@@ -5,6 +5,7 @@ import { type VmAnswer, type VmHandlers, vmRequest } from "#api/vms.ts";
 import type { Ip, Mac } from "#core/address/address.ts";
 import { type NodeSite, sourceFault } from "#core/address/node-site.ts";
 import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
+import { unlessUnenforceable } from "#core/decide/policy-obstacle.ts";
 import {
   decideReleaseVm,
   decideRemoveVm,
@@ -19,6 +20,7 @@ import type { Ledger } from "#core/ledger/ledger.ts";
 import type { Decision, Verb } from "#core/decide/effects.ts";
 import type { DecisionTime } from "#core/time.ts";
 import { readList, readMac, readName, readSource } from "./vm-input.ts";
+import { type VmPolicies, admitPolicy, policyView, policyWarnings } from "./vm-policy.ts";
 
 export interface VmHandlerOptions {
   readonly leasing: {
@@ -34,37 +36,57 @@ export interface VmHandlerOptions {
   readonly bridge: { runsOn(mac: Mac): string | undefined };
   /** Only source prefixes need the cluster's ranges, which may have to be read from the store. */
   readonly site: (needs?: "cluster") => Promise<NodeSite>;
+  /** Without it, every policy is refused. */
+  readonly policies?: VmPolicies;
 }
 
-export function createVmHandlers({ leasing, effects, site, bridge }: VmHandlerOptions): VmHandlers {
+export function createVmHandlers(options: VmHandlerOptions): VmHandlers {
+  const { leasing, effects, site, bridge, policies } = options;
   const { ledger } = leasing;
+  const view = (name: string): VmAnswer => ({
+    ...vmView(ledger, name),
+    ...policyView(policies, ledger, name),
+  });
   return {
     list() {
       const names = new Set(Array.from(ledger.vms.all(), ({ name }) => name));
       for (const { holder, members = [] } of ledger.reservations.all())
         for (const name of holder.kind === "vm" ? [holder.name] : members) names.add(name);
-      return [...names].toSorted().map((name) => vmView(ledger, name));
+      return [...names].toSorted().map(view);
     },
     async set(text, body, send) {
       const { name, mac } = findVm(ledger, readName(text));
       const { data } = z.safeParse(vmRequest, body);
-      if (data === undefined || (data.macs ?? data.sources) === undefined)
-        throw new BrokerError("invalid-request", "a VM needs MACs or sources, as lists of text", {
-          hint: 'send {"macs": ["52:54:00:12:34:56"]} or {"sources": ["192.168.50.0/24"]}',
-        });
+      if (data === undefined || (data.macs ?? data.sources ?? data.policy) === undefined)
+        throw new BrokerError(
+          "invalid-request",
+          "a VM needs MACs or sources, as lists of text, or a policy's name",
+          {
+            hint: 'send {"macs": ["52:54:00:12:34:56"]}, {"sources": ["192.168.50.0/24"]} or {"policy": "public"}',
+          },
+        );
       // The MAC of a VM without a name becomes the name of its record.
       const given = data.macs ?? (mac && [mac]);
       const macs = given && readList(given, "MACs", readMac);
       const prefixes = data.sources && readList(data.sources, "sources", readSource);
       if (prefixes?.length) refuseOverlaps(await site("cluster"), prefixes);
-      const change = { name, macs, sources: prefixes?.map(formatPrefix) };
-      const outcome = await leasing.submit("RESERVE", (state) => decideSetVm(state, change));
+      const { policy } = data;
+      if (policy !== undefined) await admitPolicy(policies, policy);
+      const change = { name, macs, sources: prefixes?.map(formatPrefix), policy };
+      const outcome = await leasing.submit("RESERVE", (state) =>
+        unlessUnenforceable(state, decideSetVm(state, change), policies?.routers() ?? []),
+      );
       if (outcome instanceof BrokerError) throw outcome;
-      await effects.reply(["RESERVE"], () => send(vmView(ledger, name)));
+      await policies?.enforced();
+      await policies?.kept();
+      const warnings = policy === undefined ? [] : policyWarnings(policies, ledger, outcome);
+      const answer = { ...view(name), ...(warnings.length > 0 && { warnings }) };
+      await effects.reply(["RESERVE"], () => send(answer));
     },
     async remove(text, send) {
       const { name, mac } = findVm(ledger, readName(text));
-      const removed = vmView(ledger, name);
+      const removed = view(name);
+      await policies?.kept();
       if (!(await leasing.submit("FORGET", (state, moment) => decideRemoveVm(state, name, moment))))
         throw new BrokerError("unknown-lease", `the VM ${JSON.stringify(name)} has no record`, {
           hint:

@@ -13,6 +13,7 @@ import { BrokerError } from "#core/errors.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { trustedHostName } from "#core/ledger/vm-hosts.ts";
 import { readIp, readMac, readName } from "./vm-input.ts";
+import { type VmPolicies, admitPolicy, policyView } from "./vm-policy.ts";
 
 /** What DHCP would tell the holder of an address. */
 export interface GuestNetwork {
@@ -34,19 +35,23 @@ export interface VmPortHandlerOptions {
   readonly networkOf: (ip: Ip) => GuestNetwork;
   readonly bridgeMtu: () => number;
   readonly twins: () => Twins | undefined;
+  readonly policies: VmPolicies;
 }
 
 export function createVmPortHandlers(options: VmPortHandlerOptions): VmPortHandlers {
-  const { ledger, ports, effects, bridgeMtu, twins } = options;
+  const { ledger, ports, effects, bridgeMtu, twins, policies } = options;
   return {
     async attach(nameText, portText, body, send) {
       const { name } = findVm(ledger, readName(nameText));
       const port = readPort(portText);
       const wish = readWish(body, twins());
+      if (wish.policy !== undefined) await admitPolicy(policies, wish.policy);
       const { mac, nic, ip, portMtu } = await ports.attach({ name, port, ...wish });
       const mtu = Math.min(bridgeMtu(), portMtu);
       const network = ip && networkView(options, mac, nic, ip);
-      await effects.reply(["REQUEST"], () => send({ name, port, mac, ...network, mtu }));
+      await policies.kept();
+      const policy = policyView(policies, ledger, name);
+      await effects.reply(["REQUEST"], () => send({ name, port, mac, ...network, mtu, ...policy }));
     },
     async detach(nameText, port, send) {
       const { name } = findVm(ledger, readName(nameText));
@@ -75,13 +80,13 @@ function readWish(body: unknown, twins: Twins | undefined): Omit<NicRequest, "na
       "the body does not describe a port",
       'send {} or, for example, {"mac": "52:54:00:12:34:56", "ip": "10.77.100.7", "incoming": false}',
     );
-  const { incoming } = data;
+  const { incoming, policy } = data;
   const mac = data.mac === undefined ? undefined : readMac(data.mac);
-  if (data.ip === undefined) return { mac, incoming };
+  if (data.ip === undefined) return { mac, incoming, policy };
   if (incoming === true)
     throw invalid("an incoming VM brings its address along", "leave the address out");
   const ip = twins === undefined ? readIp(data.ip) : leaseAddress(twins, readIp(data.ip));
-  if (ipFamily(ip) === 4) return { mac, ip };
+  if (ipFamily(ip) === 4) return { mac, ip, policy };
   throw invalid(`${ip} is not the twin of one of the node's addresses`, "give an IPv4 address");
 }
 

@@ -18,6 +18,7 @@ export class CniPorts {
   readonly #changed: Set<number>;
   readonly #ports = new Map<number, CniPort>();
   readonly #portsOf = new Map<Ip, Set<number>>();
+  readonly #watchers: ((port: number) => void)[] = [];
 
   /** `changed` gets each port whose leases change. */
   constructor(changed: Set<number>) {
@@ -34,6 +35,16 @@ export class CniPorts {
     for (const { ip } of leases)
       this.#portsOf.set(ip, (this.#portsOf.get(ip) ?? new Set<number>()).add(port));
     this.#changed.add(port);
+    for (const watcher of this.#watchers) watcher(port);
+  }
+
+  portsOf(ip: Ip): Iterable<number> {
+    return this.#portsOf.get(ip) ?? [];
+  }
+
+  /** Calls back when a port's leases have changed, before its guards do. */
+  watch(watcher: (port: number) => void): void {
+    this.#watchers.push(watcher);
   }
 
   delete(port: number): void {

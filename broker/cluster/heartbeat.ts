@@ -66,6 +66,7 @@ export function heartbeat(
     const urgent = {
       fence,
       drain: isDrained,
+      policies: said.policies,
       closed: verdictOn(selfFence.facts()).why ?? "",
       ...withClones(record, clones),
     };

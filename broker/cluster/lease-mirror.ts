@@ -202,6 +202,7 @@ export class LeaseMirror {
       vmID: lease.attachment?.podUid ?? lease.guest?.vmID ?? "",
       ...(lease.sticky === undefined ? {} : { sticky: lease.sticky }),
       cocoon: lease.cocoon,
+      policy: lease.policy,
       attached: attachedOf(lease),
     };
   }

@@ -69,7 +69,7 @@ export function createMembership(options: MembershipOptions): Membership {
     reported = error?.message ?? "";
     options.trouble(error);
   };
-  const features: Feature[] = ["checked-moves", "vm-records"];
+  const features: Feature[] = ["checked-moves", "vm-records", "policies"];
   if (options.peers !== undefined) features.push("routed-moves", "lost-blocks");
   if (options.follows === false) features.push("no-follow");
   const reconciler = new MemberReconciler({ ...options, features, trouble }, () =>

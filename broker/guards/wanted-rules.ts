@@ -29,11 +29,13 @@ export interface RuleSources {
   readonly blocks: () => readonly NodeBlock[];
   /** Undefined while IPv6 is off. */
   readonly ipv6Prefix?: (() => Prefix | undefined) | undefined;
+  /** Whether a policy lists a domain. */
+  readonly hasResolvers?: (() => boolean) | undefined;
   readonly kernel: PortKernel;
 }
 
 export function rulesOf(
-  { config, blocks, kernel, metadataServer, ipv6Prefix }: RuleSources,
+  { config, blocks, kernel, metadataServer, ipv6Prefix, hasResolvers }: RuleSources,
   bridgeMac: Mac | undefined,
 ): GuardRules {
   const { logs } = kernel;
@@ -54,6 +56,7 @@ export function rulesOf(
     ruleIsolation: !strict && bridgeMac !== undefined && isFiltered ? { bridgeMac } : undefined,
     metadata: config.allowMetadata === false ? metadataServer : [],
     nodePorts: config.dropNodeAccess ? config.allowNodePort : undefined,
+    ...(config.dropNodeAccess && hasResolvers?.() === true && { hasResolvers: true }),
     rate:
       limit === 0
         ? undefined

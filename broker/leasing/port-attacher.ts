@@ -3,6 +3,7 @@
 import { type Ip, type Mac, macFromBytes } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
 import { unchanged } from "#core/decide/effects.ts";
+import { unlessUnenforceable } from "#core/decide/policy-obstacle.ts";
 import { decideReuse, reuseReserved } from "#core/decide/reuse.ts";
 import { type NicRequest, type PortSite, chooseNic } from "#core/decide/vm-nic.ts";
 import { portOfOtherManager } from "#core/decide/vm-port-refusals.ts";
@@ -40,6 +41,11 @@ export interface PortAttacherOptions {
   readonly holders?: HolderSearch | undefined;
   /** The lease time. */
   readonly seconds: () => number;
+  readonly policies: {
+    /** Resolves when the kernel enforces every commit so far. */
+    enforced(): Promise<void>;
+    routers(): readonly Ip[];
+  };
 }
 
 export type PortRequest = Omit<NicRequest, "port"> & { readonly port: string };
@@ -97,6 +103,7 @@ export class PortAttacher {
       const attached = await this.#lease(request);
       vms.dropOffer(attached.mac);
       await guards.ports.secured(link.index);
+      await this.#options.policies.enforced();
       // The node may have closed meanwhile, and the address may then be another node's.
       this.#refuseWhenClosed(attached.mac, attached.isNewLease);
       this.#plug(link);
@@ -148,7 +155,7 @@ export class PortAttacher {
   }
 
   async #lease(request: AttachVmRequest): Promise<AttachedNic> {
-    const { leasing, pool, bridge, guards, vms, gate, holders } = this.#options;
+    const { leasing, pool, bridge, guards, vms, gate, holders, policies } = this.#options;
     const { ledger } = leasing;
     const { name, port } = request;
     // The kernel reports a lost carrier up to a second late.
@@ -173,7 +180,12 @@ export class PortAttacher {
         leasing,
         { holders, asker: port.index },
         "REQUEST",
-        (state, moment) => decideAttachVm(state, pool, request, site, moment),
+        (state, moment) =>
+          unlessUnenforceable(
+            state,
+            decideAttachVm(state, pool, request, site, moment),
+            policies.routers(),
+          ),
       );
       if (outcome instanceof BrokerError) {
         // Another request may take the freed address first. Each round ends a lease, so the rounds are finite.

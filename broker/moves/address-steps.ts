@@ -11,6 +11,8 @@ import {
   holderOf,
 } from "#core/decide/hand-over.ts";
 import { isClaimed, reasonToKeep } from "#core/decide/keep-address.ts";
+import { decideForgetPolicy, policyChanges } from "#core/decide/keep-policy.ts";
+import { policyPart } from "#core/policy/policy.ts";
 import { putLease } from "#core/ledger/record.ts";
 import { isServed } from "#core/ledger/static-hosts.ts";
 import { isOfPool } from "#core/space/pool.ts";
@@ -18,11 +20,13 @@ import { DAY, type Millis } from "#core/time.ts";
 import { formatPrefix } from "#core/address/prefix.ts";
 import { giveUpAddress, hostAddress } from "#core/holdings/changes.ts";
 import { blockAround, hasAddress } from "#core/holdings/holdings.ts";
-import type { Move } from "#cluster/moves/move-record.ts";
+import { type Move, ownPolicyIn } from "#cluster/moves/move-record.ts";
+import { type NodePolicies, policyRefusal } from "#cluster/node-policies.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { holdingsOf, subnetOf } from "#state/pool-holdings.ts";
 import type { AddressOwner } from "#broker/addresses/owner.ts";
 import type { LeaseMirror } from "#broker/cluster/lease-mirror.ts";
+import { type MovePolicies, hasVm, policyAt } from "./move-policy.ts";
 import type { MovePorts } from "./move-ports.ts";
 import { type TakeVmOptions, takeVm } from "./take-vm.ts";
 
@@ -37,6 +41,7 @@ export interface AddressStepOptions extends TakeVmOptions {
   readonly owner: Pick<AddressOwner, "write" | "settle">;
   readonly mirror: Pick<LeaseMirror, "note">;
   readonly ports: Pick<MovePorts, "isPresent" | "macOnPort" | "hasSent" | "left" | "arrived">;
+  readonly policies: MovePolicies;
   readonly hasJustLeft: (mac: Mac, seen?: Millis) => boolean;
   /** The address has come for a MAC that was seen on a port. */
   readonly followed?: (mac: Mac) => void;
@@ -52,10 +57,12 @@ export interface Target {
   readonly noRoute: string | undefined;
   /** An earlier release would lose the VM's record, so this node keeps it. */
   readonly takesRecords: boolean;
+  /** Undefined for a release without policies. */
+  readonly policies: NodePolicies | undefined;
 }
 
 export function addressSteps(options: AddressStepOptions) {
-  const { leasing, pool, owner, ports, ahead } = options;
+  const { leasing, pool, owner, ports, policies, ahead } = options;
   const { ledger } = leasing;
   const host = (ip: Ip, home: Move["home"]): Promise<PoolFile> =>
     owner.write((holdings) => hostAddress(holdings, ip, { ...home, subnet: subnetOf(home) }));
@@ -91,6 +98,8 @@ export function addressSteps(options: AddressStepOptions) {
   async function release(ip: Ip, move: Move, target: Target): Promise<Partial<Move> | undefined> {
     const { follows, wakes } = move;
     const { noRoute, takesRecords } = target;
+    await policies.kept();
+    let policy: Move["policy"];
     const vm = takesRecords ? carriedWith(ledger, ip, ledger.lease(ip)?.mac) : undefined;
     const lease = ledger.lease(ip);
     const onPort = lease?.state === "leased" ? await ports.macOnPort(lease) : undefined;
@@ -106,8 +115,14 @@ export function addressSteps(options: AddressStepOptions) {
         hasJustLeft: follows !== undefined && options.hasJustLeft(follows, move.seen),
         isCarried: vm?.reservation !== undefined,
       };
+      policy = policyAt(policies, ledger, ip);
+      const differs =
+        hasVm(ledger, ip) && move.to.node !== move.from.node
+          ? policyRefusal(policy, move.to.node, target.policies)
+          : undefined;
       // An address that has left the pool must finish its move, or no node would have it.
-      if (hasAddress(holdings, ip)) refused = reasonToKeep(ledger, ip, move, facts) ?? noRoute;
+      if (hasAddress(holdings, ip))
+        refused = reasonToKeep(ledger, ip, move, facts) ?? noRoute ?? differs;
       return refused === undefined ? giveUpAddress(holdings, ip) : holdings;
     });
     if (refused !== undefined) return { refused };
@@ -121,11 +136,12 @@ export function addressSteps(options: AddressStepOptions) {
     ports.left(ip);
     const reservation = ledger.reservations.at(ip);
     const reservedFor = reservation?.cluster && reservation.holder.name;
-    if (wakes === undefined) return { home, reservedFor, vm, lease: leaseOf(ip, move) };
+    if (wakes === undefined) return { home, reservedFor, policy, vm, lease: leaseOf(ip, move) };
     // A VM that wakes may have a new MAC or ID, and then gets its address by the reservation.
     return {
       home,
       reservedFor,
+      policy,
       vm: { ...vm, lastLease: leaseOf(ip, move) },
       lease: undefined,
     };
@@ -133,6 +149,8 @@ export function addressSteps(options: AddressStepOptions) {
 
   /** The store has the VM by now. After a crash before this step, the node keeps a copy. */
   async function forgetVm(ip: Ip, { vm }: Partial<Move>): Promise<void> {
+    if (ledger.lease(ip)?.policy !== undefined)
+      await leasing.submit("LABEL", (state) => decideForgetPolicy(state, ip));
     if (vm !== undefined) await leasing.submit("RESERVE", (state) => decideLeave(state, ip, vm));
   }
 
@@ -177,9 +195,13 @@ export function addressSteps(options: AddressStepOptions) {
     const isNew = ledger.lease(ip)?.state !== "leased";
     const wasPresent = mac !== undefined && ports.isPresent(mac);
     const until = lease === undefined ? 0 : Date.parse(lease.until) - ahead();
-    await leasing.submit("FORGET", (state, moment) =>
-      decideTakeOver(state, pool, { ...lease, ip, until }, moment),
-    );
+    const { policy } = policyPart(ownPolicyIn({ ...move, lease }));
+    if (policy !== undefined) await policies.activate();
+    await leasing.submit("FORGET", (state, moment) => {
+      const taken = decideTakeOver(state, pool, { ...lease, ip, until, policy }, moment);
+      const records = policy === undefined ? [] : policyChanges(state, { policy, mac, wakes });
+      return { ...taken, changes: [...records, ...taken.changes] };
+    });
     const isLeased = mac !== undefined && ledger.heldByGuest(mac).some((held) => held.ip === ip);
     // A VM that has migrated here, and has not used its old lease, has the address that it had a moment ago.
     const isOldUnused = move.follows === mac && !wasPresent;

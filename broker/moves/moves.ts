@@ -23,10 +23,11 @@ import {
 } from "#cluster/moves/move-record.ts";
 import { type KnownMove, readMoves } from "#cluster/moves/read-moves.ts";
 import { awaitingChecks, lastStep } from "#cluster/moves/rollback.ts";
-import { readBlock, readSession, valueIn } from "#cluster/records.ts";
+import { readBlock, readNode, readSession, valueIn } from "#cluster/records.ts";
 import type { Member } from "#cluster/registration.ts";
 import { type Condition, type KeyChange, MAX_PAGE } from "#cluster/store.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
+import { policiesOf } from "#cluster/node-policies.ts";
 import { within } from "#io/wait.ts";
 import { type AddressStepOptions, type Target, addressSteps } from "./address-steps.ts";
 import { isHosted } from "#broker/cluster/link-checks.ts";
@@ -136,14 +137,15 @@ export function createMoves(options: MovesOptions): Moves {
   }
 
   async function readTarget(central: CentralStore, to: string): Promise<Target> {
-    const [noRoute, [session]] = await Promise.all([
+    const [noRoute, [session, record]] = await Promise.all([
       options.unreachable?.(central, to),
-      central.store.get([central.keys.sessions(to)]),
+      central.store.get([central.keys.sessions(to), central.keys.nodes(to)]),
     ]);
     const { features = [] } = valueIn(session, readSession) ?? {};
     return {
       noRoute,
       takesRecords: to !== node && features.includes("vm-records" satisfies Feature),
+      policies: policiesOf(features, valueIn(record, readNode)),
     };
   }
 

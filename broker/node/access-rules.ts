@@ -1,6 +1,7 @@
 // The nftables rules for routed packets: the metadata block, strict isolation, access to the node, and the node's redirects.
 
 import { type Ip, ipFamily } from "#core/address/address.ts";
+import { RESOLVER_PORTS } from "#core/policy/domains.ts";
 import { type GrantRules, strictRules } from "./grant-rules.ts";
 import { type RuleAddresses, chain, familiesOf, hook } from "./rule-text.ts";
 
@@ -12,7 +13,11 @@ export interface AccessRules extends RuleAddresses {
   readonly metadata: readonly Ip[];
   /** What guests may reach on the node, such as `tcp/22` or `udp/5000-5010`. Undefined: everything. */
   readonly nodePorts: readonly string[] | undefined;
+  /** Whether a policy lists a domain. Its VMs' lookups are redirected to a resolver on the node. */
+  readonly hasResolvers?: boolean;
 }
+
+const REDIRECTED_LOOKUPS = `ct status dnat meta l4proto { tcp, udp } th dport ${RESOLVER_PORTS.first}-${RESOLVER_PORTS.last} accept`;
 
 /** Whether a rule restricts VMs. Pods are exempt from all such rules. */
 export const restrictsAccess = ({ strict, nodePorts, metadata }: AccessRules): boolean =>
@@ -69,6 +74,7 @@ export function accessChains(rules: AccessRules): readonly string[] {
         "ct direction reply accept",
         "udp dport 67 accept",
         "icmp type echo-request accept",
+        ...(rules.hasResolvers === true ? [REDIRECTED_LOOKUPS] : []),
         "icmpv6 type { echo-request, nd-neighbor-solicit, nd-neighbor-advert } accept",
         ...nodePorts.map(
           (port) =>

@@ -69,6 +69,8 @@ export interface ElementChange {
   readonly op: "add" | "delete";
   readonly set: SetName;
   readonly keys: readonly string[];
+  /** Where the keys that are added to a verdict map lead, by `goto`. */
+  readonly chain?: string | undefined;
 }
 
 export interface NftSets {

@@ -16,6 +16,7 @@ import { type NodeLink, type NodePorts, iptablesOf, portsOf } from "./machine.ts
 import { OLD_PREFIX_TABLE } from "./old-prefixes.ts";
 import { describeRule, isOwnRule } from "./policy-rules.ts";
 import { GUARD_TABLES, REQUEST_TABLE, guardSets } from "./guard-sets.ts";
+import { POLICY_TABLES } from "./policy-sets.ts";
 import type { SetName } from "./port-kernel.ts";
 
 export interface TeardownReport {
@@ -165,7 +166,7 @@ function portsIn(listing: string, wanted: SetName): ReadonlySet<string | undefin
 
 async function tableRemovals({ tables }: NodePorts): Promise<readonly Removal[]> {
   const removals: Removal[] = [];
-  for (const table of [...GUARD_TABLES, OLD_PREFIX_TABLE]) {
+  for (const table of [...GUARD_TABLES, ...POLICY_TABLES, OLD_PREFIX_TABLE]) {
     if ((await tables.list(table)) === undefined) continue;
     const item = `remove the table ${table.table} of nftables' ${table.family} family`;
     removals.push({ item, make: () => tables.remove(table) });

@@ -66,6 +66,8 @@ export interface PeerRoutes extends Task {
   isOff(): boolean;
   /** The destinations that keep a guest's source address and pass the firewall. */
   ranges(): readonly Prefix[];
+  /** The addresses through which the node routes to other nodes. */
+  nextHops(): readonly Ip[];
   /** The interfaces that lead to other nodes. */
   nics(): readonly string[];
   ipv6Nodes(): Ipv6Nodes;
@@ -212,6 +214,10 @@ export async function openPeerRoutes(
     touch: () => void (mayHaveRoutes && onHostChange()),
     isOff: () => isKnown && list === undefined,
     ranges: () => ranges,
+    nextHops: () =>
+      (list?.peers ?? []).flatMap(({ address, ipv6Address }) =>
+        [address ?? [], ipv6Address ?? []].flat(),
+      ),
     nics: () => nics,
     ipv6Nodes: () => nodes,
     onRanges: (listener) => void (rangesChanged = listener),

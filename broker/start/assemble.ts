@@ -121,6 +121,7 @@ export function createServices(options: ServicesOptions): Services {
     nft: options.nft,
     blocks: options.blocks,
     ipv6Prefix: options.ipv6Prefix,
+    hasResolvers: options.hasResolvers,
     metadataServer: options.metadataServer,
     health,
     telemetry,

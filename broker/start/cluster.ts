@@ -14,6 +14,7 @@ import type { PeerRoutes } from "#broker/peers/peer-routes.ts";
 import type { Task } from "#broker/task.ts";
 import type { ClusterNode, ClusterPart } from "./member.ts";
 import { movePorts } from "./move-ports.ts";
+import type { Network } from "./network.ts";
 import type { Host } from "./open.ts";
 import { siteOf } from "./vm-records.ts";
 
@@ -24,7 +25,7 @@ export interface Cluster {
 
 export async function wireCluster(
   host: Host,
-  peerRoutes: PeerRoutes,
+  { peerRoutes, policies }: Pick<Network, "peerRoutes" | "policies">,
   owner: AddressOwner,
   problems: () => Promise<readonly Problem[]>,
 ): Promise<Cluster> {
@@ -42,6 +43,8 @@ export async function wireCluster(
   const ipv6 = isLocal
     ? (await import("./cluster-ipv6.ts")).wireClusterIpv6(host, owner)
     : undefined;
+  const { nodePoliciesOf } = await import("#cluster/node-policies.ts");
+  let ofNode = nodePoliciesOf(served.config, config.guestMacCheck);
   const membership = await joinCluster(
     {
       config,
@@ -56,6 +59,7 @@ export async function wireCluster(
       health,
       telemetry,
       problems,
+      policies: { ...policies, ofNode: () => ofNode },
       ports: movePorts(services, host.kernel, telemetry.log),
       site: siteOf(host, peerRoutes, undefined),
       ...(ipv6 && linkOf(host, peerRoutes, ipv6)),
@@ -63,6 +67,10 @@ export async function wireCluster(
     store,
   );
   host.addresses.onChange(() => membership.touch());
+  served.onChange(() => {
+    ofNode = nodePoliciesOf(served.config, config.guestMacCheck);
+    membership.touch();
+  });
   const tasks = ipv6 === undefined ? [membership] : [membership, ipv6];
   if (!config.reclaimer) return { membership, tasks };
   const { nodeReclaimer } = await import("#broker/cluster/node-reclaimer.ts");

@@ -23,6 +23,7 @@ import { openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import { openCentralStore, shownAddress } from "#cluster/open-store.ts";
 import type { NodeRecord } from "#cluster/records.ts";
 import { judgeUsage } from "#cluster/store-usage.ts";
+import { unlessUsual } from "#cluster/node-policies.ts";
 import type { Config } from "#config/load.ts";
 import { readMachineUuid } from "#state/machine-file.ts";
 import { MEMBER_FILE, readPromises } from "#state/member-file.ts";
@@ -146,6 +147,7 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
       eniIDs: [...eniIDs],
       gateway: recorded.gateway,
       ...(served.recorded.ipv6Prefix && { ipv6Prefix: served.recorded.ipv6Prefix }),
+      policies: unlessUsual(host.policies.ofNode()),
       ...machineOf(recorded),
       ...usageOf(ledger, pool),
       problems: problems.current(),

@@ -1,6 +1,6 @@
 // Sets up the node's network: bridge, firewall, uplinks, routes to other nodes, and the guards of the ports.
 
-import { parsePrefix } from "#core/address/prefix.ts";
+import { parsePrefix, singlePrefix } from "#core/address/prefix.ts";
 import { decideAdopt } from "#core/decide/vm-leases.ts";
 import { concernsVmRecord } from "#core/ledger/record.ts";
 import { holdersFile } from "#state/holders-file.ts";
@@ -23,6 +23,7 @@ import { nodeReports } from "#broker/setup/node-reports.ts";
 import { createUplinks, withNicNames } from "#broker/setup/recorded-uplinks.ts";
 import { type Host, storeGuards } from "./open.ts";
 import { wirePeerRoutes } from "./peers.ts";
+import { type Policies, openPolicies } from "./policies.ts";
 
 export interface Network {
   /** pool.json with the present names of its NICs. */
@@ -33,6 +34,7 @@ export interface Network {
   readonly uplinks: ReturnType<typeof createUplinks>;
   readonly peerRoutes: PeerRoutes;
   readonly holders: BridgeHoldersTask;
+  readonly policies: Policies;
 }
 
 export async function setUpNetwork(host: Host): Promise<Network> {
@@ -50,6 +52,7 @@ export async function setUpNetwork(host: Host): Promise<Network> {
   const peerRoutes = await wirePeerRoutes(host);
   const sourceCidrs = (): string[] =>
     [...new Set([...services.ledger.vms.all()].flatMap(({ sources }) => sources))].toSorted();
+  const policies = await openPolicies(host);
   const keeper = createNodeKeeper({
     async network() {
       const file = await withNicNames(served.recorded, nics.byMac);
@@ -101,9 +104,10 @@ export async function setUpNetwork(host: Host): Promise<Network> {
   // The first ARP scan would take the pods of an earlier network for VMs.
   if (config.firstTakeover) await holders.readAll();
   await startGuards(host);
+  await policies.start(() => [...peerRoutes.ranges(), ...peerRoutes.nextHops().map(singlePrefix)]);
   if (!config.firstTakeover) await holders.begin();
   services.onCommit((_changes, inverses) => holders.committed(inverses));
-  return { poolFile, mtu, ports, keeper, uplinks, peerRoutes, holders };
+  return { poolFile, mtu, ports, keeper, uplinks, peerRoutes, holders, policies };
 }
 
 /** At the first takeover of a bridge, running VMs keep their addresses. */

@@ -4,6 +4,8 @@ import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { ip } from "#core/address/address.ts";
 import { capabilitiesOf } from "#core/platforms.ts";
+import { allDomains } from "#core/policy/domains.ts";
+import { restrictingPolicies } from "#core/policy/policy.ts";
 import type { Evidence, Inspection } from "#core/ports.ts";
 import type { Millis } from "#core/time.ts";
 import { webListenerOf } from "#config/web-settings.ts";
@@ -167,6 +169,7 @@ type VmAdapters =
   | "metadataServer"
   | "blocks"
   | "ipv6Prefix"
+  | "hasResolvers"
   | "twins"
   | "deleteFlows"
   | "readText";
@@ -191,6 +194,7 @@ function vmAdapters(config: Config, served: Served): Pick<ServicesOptions, VmAda
     metadataServer: metadata.map((text) => ip(text)),
     blocks: () => blocksOf(served.recorded),
     ipv6Prefix: () => ipv6PrefixOf(served.recorded),
+    hasResolvers: () => allDomains(restrictingPolicies(served.config.policies)).length > 0,
     twins: () => twinsOf(served.recorded),
     deleteFlows: withTwinFlows(deleteFlows, () => twinsOf(served.recorded)),
     readText: readBounded,

@@ -28,6 +28,7 @@ import type { DepartureList } from "#broker/moves/departures.ts";
 import type { FetchAddress } from "#broker/moves/fetch-address.ts";
 import type { Joined } from "#broker/cluster/joined.ts";
 import type { LeaseMirror } from "#broker/cluster/lease-mirror.ts";
+import type { MovePolicies } from "#broker/moves/move-policy.ts";
 import type { MovePorts } from "#broker/moves/move-ports.ts";
 import { type Moves, createMoves } from "#broker/moves/moves.ts";
 import type { RollbackWatch } from "#broker/moves/notice-rollback.ts";
@@ -56,6 +57,7 @@ export interface MovingNode {
     onCommit(action: (changes: readonly Change[]) => void): void;
   };
   readonly ports: MovePorts;
+  readonly policies: MovePolicies;
   readonly site: () => Promise<NodeSite>;
   /** Absent where the store is not the source of the routes between nodes. */
   readonly peers?: PeerFeedOptions | undefined;
@@ -130,6 +132,7 @@ export function ownMoves(
     ports: host.ports,
     link: host.link,
     site: host.site,
+    policies: host.policies,
     rollback,
     waiting: (ips, [other]) =>
       health.warn(WAITING, other === undefined ? [] : [problemOf(WAITING, { ips, other })]),

@@ -49,7 +49,10 @@ export async function serve(host: Host, node: ReadyNode): Promise<void> {
   };
   if (signal.aborted) stopping();
   else signal.addEventListener("abort", stopping, { once: true });
-  await runTasks([...node.tasks, history, announcement(host, node), ...listening], signal);
+  await runTasks(
+    [...node.tasks, node.network.policies, history, announcement(host, node), ...listening],
+    signal,
+  );
 }
 
 /** Runtimes call as soon as they find the conflist. Writing it runs the CNI plugins, so DHCP does not wait for it. */
@@ -100,6 +103,7 @@ function handlersOf(host: Host, node: ReadyNode): Parameters<typeof startApiServ
           vms,
           site,
           hasVmNames,
+          policies: node.network.policies,
         }),
         node.cluster.membership?.moving.reservations,
         (text) => findVm(leasing.ledger, text).name,
@@ -108,6 +112,7 @@ function handlersOf(host: Host, node: ReadyNode): Parameters<typeof startApiServ
       twins: node.dhcp.ipv6.twins,
       portOf: guards.portOf,
       stateOf: (lease) => bridge.stateOf(lease),
+      policyOf: node.network.policies.ofLease,
       usageOf: (lease) =>
         usageOf({ ledger, evidence, whoHas, moment, portOf: guards.seenOn, trouble }, lease),
       routeStands: (ip) => routes.stands(ip),

@@ -60,7 +60,7 @@ export async function setUp(host: Host): Promise<ReadyNode> {
   });
   const owner = ownAddresses(host, network);
   const problems = problemsOf(host, () => membership?.view());
-  const cluster: Cluster = await wireCluster(host, network.peerRoutes, owner, problems);
+  const cluster: Cluster = await wireCluster(host, network, owner, problems);
   const { membership } = cluster;
   const blockChanges = wireBlocks(host, owner, membership);
   const gate = { verdict: host.admission.onNode, elsewhere: membership?.moving };

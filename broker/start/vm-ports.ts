@@ -24,7 +24,7 @@ export interface AttachedVms {
 
 export function wireVmPorts(
   { services, served, pool, telemetry, opened }: Host,
-  { holders }: Network,
+  { holders, policies }: Network,
   { gate, vms, settings }: { gate: Gate; vms: Vms; settings: FollowedDhcpSettings },
 ): AttachedVms {
   const { ledger, leasing, bridge, guards, effects } = services;
@@ -40,6 +40,7 @@ export function wireVmPorts(
     plugs,
     holders,
     seconds,
+    policies,
   });
   let dhcp = settings.current();
   settings.onChange((changed) => (dhcp = changed));
@@ -59,7 +60,15 @@ export function wireVmPorts(
     telemetry.log.warn(`the record of a deleted VM is not removed yet: ${message}`);
   const bridgeMtu = (): number => dhcp.mtu;
   return {
-    handlers: createVmPortHandlers({ ledger, ports, effects, networkOf, bridgeMtu, twins }),
+    handlers: createVmPortHandlers({
+      ledger,
+      ports,
+      effects,
+      networkOf,
+      bridgeMtu,
+      twins,
+      policies,
+    }),
     task: endAbandonedVms({ leasing, bridge, ports: guards.ports, trouble }),
   };
 }

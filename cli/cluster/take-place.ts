@@ -12,6 +12,7 @@ import type { Config } from "#config/load.ts";
 import { setupDifferences, withChoices, writeNodeFiles } from "#config/node-parts.ts";
 import { formatPrefix } from "#core/address/prefix.ts";
 import { fencedAfter } from "#core/cluster/reclaim-rules.ts";
+import { restricts } from "#core/policy/policy.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { Step } from "#provision/plan.ts";
 import { lockProvisioning } from "#state/instance-lock.ts";
@@ -47,6 +48,7 @@ export async function takePlace(
   if (place === undefined) throw new BrokerError("internal", `${node} has no place`);
   const { setup } = place;
   const inherited = setup === undefined ? config : withChoices(config, setup);
+  refuseOtherDefaultPolicy(node, setup?.settings["vmPolicy"], config.vmPolicy);
   const pool = await heirPool(context, inherited, place);
   const { steps: making, warnings: ofPool } = await pool.preview();
   const warnings = [
@@ -75,6 +77,16 @@ export async function takePlace(
   for (const reason of degraded) context.terminal.err(`less than before: ${reason}\n`);
   if (degraded.length > 0) context.exit(EXIT_DEGRADED);
   context.terminal.err(NEXT_AFTER_POOL);
+}
+
+/** The node's VMs keep their own policies. Those without one would get this machine's default. */
+function refuseOtherDefaultPolicy(node: string, was: unknown, is: string): void {
+  if (typeof was !== "string" || !restricts(was) || was === is) return;
+  throw new BrokerError(
+    "invalid-config",
+    `the VMs of ${node} had the policy ${was} by default, and this machine has vm-policy ${is}`,
+    { hint: `put vm-policy: ${was} into this machine's config file, with that node's policies` },
+  );
 }
 
 interface Making {

@@ -9,6 +9,7 @@ import { addSettings } from "#cli/setting-options.ts";
 const ATTACH_NOTES = `
 Examples:
   cocoon-net vm attach web-1 --port tap0 -o json
+  cocoon-net vm attach web-1 --port tap0 --policy public
   cocoon-net vm attach web-1 --port tap0 --mac 52:54:00:12:34:56 --incoming
 
 The network is ready when the command returns. It is safe to repeat. A second port is a second interface.`;
@@ -24,6 +25,7 @@ interface AttachFlags {
   readonly mac?: string;
   readonly ip?: string;
   readonly incoming?: true;
+  readonly policy?: string;
 }
 
 export function attachCommand(context: Context): Command {
@@ -33,13 +35,17 @@ export function attachCommand(context: Context): Command {
     .requiredOption("--port <interface>", "its tap, or the host's end of its veth")
     .option("--mac <mac>", "the guest's MAC; default: its last one, or a new one")
     .option("--ip <address>", "its address; default: its reserved or last one, or a free one")
+    .option(
+      "--policy <name>",
+      "its network policy, or '' for the node's default; default: its last one",
+    )
     .option("--incoming", "lease nothing, because the VM will migrate here with its address")
     .addOption(outputOption())
     .addHelpText("after", ATTACH_NOTES);
   return addSettings(command, "vm").action(async (name: string) => {
-    const { port, mac, ip, incoming } = command.opts<AttachFlags>();
+    const { port, mac, ip, incoming, policy } = command.opts<AttachFlags>();
     const client = context.client(await context.config(command));
-    const answer = await client.attachVm(name, port, { mac, ip, incoming });
+    const answer = await client.attachVm(name, port, { mac, ip, incoming, policy });
     await showAnswer(context, command, answer, () => attachedText(answer));
   });
 }
@@ -67,6 +73,7 @@ function attachedText(answer: AttachAnswer): string {
     ipv6: ipv6 && `${ipv6}/${answer.ipv6PrefixLength} via ${answer.ipv6Gateway}`,
     dns: [...dns, ...ipv6Dns].join(" "),
     mtu,
+    policy: answer.policyInForce,
     kernel: kernelArgs,
   };
   const shown = Object.entries(lines).filter(([, value]) => value);

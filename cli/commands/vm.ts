@@ -16,8 +16,9 @@ Examples:
   cocoon-net vm set db-1 --mac 52:54:00:12:34:56,52:54:00:12:34:57
   cocoon-net vm set router --source 192.168.50.0/24
   cocoon-net vm set router --source ''
+  cocoon-net vm set sandbox-1 --policy public
 
-Each flag replaces its list. A list that you leave out stays. cocoon-net reserve adds addresses.`;
+Each flag replaces its part of the record. A part that you leave out stays. cocoon-net reserve adds addresses.`;
 
 /** Collects repeated and comma-separated values. An empty value gives an empty list. */
 const collect = (text: string, before: readonly string[] = []): string[] => [
@@ -49,18 +50,31 @@ export function vmCommand(context: Context): Command {
     .description("list the VM records")
     .addHelpText("after", "\nExamples:\n  cocoon-net vm list -o json");
   add(list, (client) => client.vms(), vmTable);
-  const set = named("set", "give a VM its MACs or further source prefixes", SET_NOTES)
+  const set = named(
+    "set",
+    "give a VM its MACs, further source prefixes or a network policy",
+    SET_NOTES,
+  )
     .option("--mac <macs>", "its MACs, first interface first", collect)
-    .option("--source <cidrs>", "further prefixes from which it may send; '' for none", collect);
+    .option("--source <cidrs>", "further prefixes from which it may send; '' for none", collect)
+    .option(
+      "--policy <name>",
+      "its network policy: open, closed, public or one of policies; '' for the node's default",
+    );
   add(
     set,
     async (client, name) => {
-      const { mac: macs, source: sources } = set.opts<{ mac?: string[]; source?: string[] }>();
-      if ((macs ?? sources) === undefined)
+      const {
+        mac: macs,
+        source: sources,
+        policy,
+      } = set.opts<{ mac?: string[]; source?: string[]; policy?: string }>();
+      if ((macs ?? sources ?? policy) === undefined)
         throw new BrokerError("invalid-request", "nothing to set", {
-          hint: "give --mac or --source",
+          hint: "give --mac, --source or --policy",
         });
-      const vm = await client.setVm(name, { macs, sources });
+      const vm = await client.setVm(name, { macs, sources, policy });
+      for (const warning of vm.warnings ?? []) context.terminal.err(`warning: ${warning}\n`);
       if (vm.macs.length === 0 && vm.sources.length > 0)
         context.terminal.err(
           `note: the record has no MAC, so its prefixes apply only once a VM has the trusted name ${JSON.stringify(vm.name)}; give its MAC with --mac\n`,
@@ -72,8 +86,8 @@ export function vmCommand(context: Context): Command {
   add(
     named(
       "release",
-      "end the DHCP leases of a VM that was shut down",
-      "\nExamples:\n  cocoon-net vm release db-1\n\nThe record goes too, unless it holds addresses or prefixes. The command is safe to repeat.",
+      "end the leases of a VM that was shut down; a static one ends with its port",
+      "\nExamples:\n  cocoon-net vm release db-1\n\nThe record goes too, unless it holds addresses, prefixes or a policy. The command is safe to repeat.",
     ),
     async (client, name) => {
       const answer = await client.releaseVm(name);
@@ -89,7 +103,7 @@ export function vmCommand(context: Context): Command {
     named(
       "remove",
       "remove a VM's record and its reservations",
-      "\nExamples:\n  cocoon-net vm remove db-1\n\nThe VM's leases go on.",
+      "\nExamples:\n  cocoon-net vm remove db-1\n\nThe VM's leases go on, and keep its policy.",
     ),
     (client, name) => client.removeVm(name),
     ({ name, addresses }) =>
@@ -101,13 +115,16 @@ export function vmCommand(context: Context): Command {
     .addCommand(importCommand(context));
 }
 
-const vmTable = (vms: readonly VmAnswer[]): string =>
-  vms.length === 0
-    ? "No VM records.\n"
-    : formatTable(
-        ["NAME", "MACS", "ADDRESSES", "FLOATING", "SOURCES"],
-        vms.map(({ name, macs, addresses, floating, sources }) => [
-          name,
-          ...[macs, addresses, floating, sources].map((items) => items.join(",") || "-"),
-        ]),
-      );
+/** Only a node with policies has the last column. */
+function vmTable(vms: readonly VmAnswer[]): string {
+  if (vms.length === 0) return "No VM records.\n";
+  const hasPolicies = vms.some(({ policyInForce }) => policyInForce !== undefined);
+  return formatTable(
+    ["NAME", "MACS", "ADDRESSES", "FLOATING", "SOURCES", ...(hasPolicies ? ["POLICY"] : [])],
+    vms.map(({ name, macs, addresses, floating, sources, policyInForce = "-" }) => [
+      name,
+      ...[macs, addresses, floating, sources].map((items) => items.join(",") || "-"),
+      ...(hasPolicies ? [policyInForce] : []),
+    ]),
+  );
+}

@@ -1,6 +1,6 @@
 // The parts of the answer of `why` as text.
 
-import type { AddressAnswer, RecordedEvent } from "#api/contract.ts";
+import type { AddressAnswer, LeaseAnswer, RecordedEvent } from "#api/contract.ts";
 import type { HistoryAnswer, Holding } from "#api/history.ts";
 import { isStatic } from "#core/ledger/static-lease.ts";
 import type { Millis } from "#core/time.ts";
@@ -50,6 +50,7 @@ export function addressText(answer: AddressAnswer, now: number, port?: PortFacts
     const portName = lease.port ?? port?.name;
     if (portName !== undefined) pairs.push(["port", portName]);
     if (lease.vmState !== undefined) pairs.push(["vm state", lease.vmState]);
+    if (lease.policyInForce !== undefined) pairs.push(["policy", policyInWords(lease)]);
     if (lease.sticky !== undefined) pairs.push(["sticky", lease.sticky]);
     pairs.push(["sequence", String(lease.sequence)]);
   }
@@ -137,4 +138,9 @@ export function eventsText(events: readonly RecordedEvent[], now: Millis, short:
   return events
     .map((event) => `${relative(event.at, now)}: ${describeEvent(shown(event))}\n`)
     .join("");
+}
+
+function policyInWords({ policy, policyInForce = "" }: LeaseAnswer): string {
+  if (policy === undefined) return `${policyInForce} (the VM has none of its own)`;
+  return policy === policyInForce ? policy : `${policyInForce} (${policy} is not defined)`;
 }

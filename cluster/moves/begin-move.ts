@@ -7,12 +7,14 @@ import { BrokerError } from "#core/errors.ts";
 import { capabilitiesOf, isCloud } from "#core/platforms.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { refuseCollisionOn } from "#cluster/ipv6-prefix.ts";
+import { policyRefusal } from "#cluster/node-policies.ts";
 import type { CloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import { settle } from "#cluster/settle.ts";
 import { singleOn } from "./cloud-part.ts";
 import { leavingChanges } from "./move-record.ts";
 import { type SeenAddress, type SeenParty, seeAddress } from "./move-view.ts";
 import { moveBetween } from "./new-move.ts";
+import type { Orphan } from "./orphans.ts";
 import { requireChecked } from "./rollback.ts";
 
 /** Each looks at everything anew. */
@@ -43,6 +45,7 @@ export async function beginMove(
   const orphan = isClaimed(order) && !namesOrphan(order, seen) ? undefined : seen.orphan;
   if (isClaimed(order)) requireCheck(ip, seen, from, orphan !== undefined);
   if (from.isOver && orphan?.vm?.reservation !== undefined) requireRecords(ip, seen.to);
+  requireSamePolicy(ip, seen, orphan, seen.to);
   if (from.isOver) await requireChecked(central, ip, { nodes: [from.node] });
   if (isCloud(seen.to.platform)) await refuseCollisionOn(central, to);
   if (isCloud(seen.to.platform)) await checkCloud(hands, ip, [from, seen.to], signal);
@@ -89,6 +92,22 @@ function requireCheck(ip: Ip, seen: SeenAddress, from: SeenParty, isOrphan: bool
   throw new BrokerError("unsupported", `${from.node} has ${ip} and runs an earlier release`, {
     hint: "upgrade it, or use cocoon-net move",
   });
+}
+
+/** A living node compares the policies before it releases an address. A move may always be undone. */
+function requireSamePolicy(
+  ip: Ip,
+  { move }: SeenAddress,
+  orphan: Orphan | undefined,
+  to: SeenParty,
+): void {
+  const released = move === undefined || move.step === "releasing" ? orphan : move;
+  if ((released?.lease ?? released?.vm ?? released?.policy) === undefined) return;
+  const why = policyRefusal(released?.policy, to.node, to.policies);
+  if (why !== undefined && move?.from.node !== to.node)
+    throw new BrokerError("unsupported", `${ip} cannot move: ${why}`, {
+      hint: "or name another node",
+    });
 }
 
 /** No living node could keep the reservation that an earlier release does not take. */

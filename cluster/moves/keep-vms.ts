@@ -8,6 +8,7 @@ import { carriedWith } from "#core/decide/carried-vm.ts";
 import { Ledger } from "#core/ledger/ledger.ts";
 import { capabilitiesOf, isCloud } from "#core/platforms.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
+import { USUAL_POLICIES, carriedPolicy } from "#cluster/node-policies.ts";
 import { readWithin } from "#cluster/read-addresses.ts";
 import { readAll } from "#cluster/read-all.ts";
 import { FORGOTTEN } from "#cluster/read-nodes.ts";
@@ -17,6 +18,7 @@ import { type KeyChange, MAX_OPERATIONS } from "#cluster/store.ts";
 import { inheritedRecords } from "#cluster/takeover/inherited-leases.ts";
 import { readSetup } from "#cluster/takeover/stored-setup.ts";
 import { understood } from "#cluster/understood.ts";
+import { ownPolicyIn } from "./move-record.ts";
 import { homeIn, leaseIn } from "./move-view.ts";
 import { type Orphan, isExpired } from "./orphans.ts";
 import { MAX_RESERVED, readReserved } from "./reserved-names.ts";
@@ -86,6 +88,7 @@ export async function findOrphans(
       lease,
       vm,
       reservedFor,
+      policy: carriedPolicy(record?.policies ?? USUAL_POLICIES, ownPolicyIn({ vm, lease })),
       name: byName ?? vm?.record?.name ?? told?.name,
       isFirst: byName !== undefined || isFirst,
     };

@@ -5,6 +5,7 @@ import { type Ip, type Mac, parseIp, parseMac } from "#core/address/address.ts";
 import { MOVE_STEPS, isSame } from "#core/cluster/move.ts";
 import { isClaimed } from "#core/decide/keep-address.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
+import { carriedPolicySchema } from "#cluster/node-policies.ts";
 import { type Read, attachedSchema, readAs } from "#cluster/records.ts";
 import type { KeyChange } from "#cluster/store.ts";
 
@@ -19,6 +20,8 @@ const leaseSchema = z.object({
   sticky: z.optional(z.string()),
   vmID: z.optional(z.string()),
   hasTwin: z.optional(z.boolean()),
+  /** The VM's own. */
+  policy: z.optional(z.string()),
   /** A Cocoon VM's interface. Its lease has no end; an earlier release keeps the address free for it until then. */
   attached: z.optional(attachedSchema),
   /** RFC 3339. */
@@ -32,6 +35,7 @@ const vmSchema = z.object({
       name: z.string(),
       macs: z.readonly(z.array(mac)),
       sources: z.readonly(z.array(z.string())),
+      policy: z.exactOptional(z.string()),
     }),
   ),
   reservation: z.optional(
@@ -81,12 +85,24 @@ export const moveSchema = z.looseObject({
   reservedFor: z.optional(z.string()),
   /** What the old node has recorded of the VM. */
   vm: z.optional(vmSchema),
+  /** Absent for a VM that is open by default. An earlier release that rewrites the move keeps this field, but not those inside others. */
+  policy: z.optional(carriedPolicySchema),
   /** Why the node that has it keeps it. */
   refused: text,
   since: text,
 });
 export type Move = z.infer<typeof moveSchema>;
 export const readMove = (value: string): Read<Move> => readAs(moveSchema, value);
+
+/** The policy that the VM has of its own. */
+export const ownPolicyIn = ({
+  policy,
+  vm,
+  lease,
+}: Pick<Move, "policy" | "vm" | "lease">): string | undefined =>
+  policy?.isOwn === true
+    ? policy.name
+    : (vm?.record?.policy ?? (lease ?? vm?.lastLease)?.policy) || undefined;
 
 /** In whose block the address stands. */
 export const ownerOf = ({ step, from, to }: Move): Move["to"] => (step === "releasing" ? from : to);

@@ -10,8 +10,10 @@ import {
   isSame,
 } from "#core/cluster/move.ts";
 import { STICKY_TIME } from "#core/limits.ts";
+import { policyPart } from "#core/policy/policy.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { parseBlock } from "#cluster/keys.ts";
+import { type NodePolicies, policiesOf } from "#cluster/node-policies.ts";
 import { FORGOTTEN } from "#cluster/read-nodes.ts";
 import { readSaga } from "#cluster/reclaim/saga-record.ts";
 import {
@@ -33,6 +35,8 @@ export interface SeenParty extends MoveParty {
   /** Of its subnet. */
   readonly gateway: string | undefined;
   readonly features: readonly string[];
+  /** Undefined for a release without policies. */
+  readonly policies?: NodePolicies | undefined;
 }
 
 export interface SeenAddress extends MoveView {
@@ -148,6 +152,7 @@ function partyIn(
     // Of a machine whose name is another's by now, nothing else is known.
     platform: isCurrent && !isForgotten ? machine["platform"] : settings?.platform,
     features,
+    policies: policiesOf(features, record),
     isRouted: settings?.routes === true && features.includes("routed-moves" satisfies Feature),
     isAlive: isCurrent && session !== undefined,
     closed: record?.drain === true ? "it is being drained" : (record?.closed ?? ""),
@@ -159,14 +164,27 @@ function partyIn(
 export function leaseIn(entry: Entry | undefined): MovedLease | undefined {
   const read = readAddress(entry?.value ?? "");
   if ("fault" in read) return undefined;
-  const { state, mac: text, holderKind, expiry: until, vmID, sticky, attached } = read.value;
+  const {
+    state,
+    mac: text,
+    holderKind,
+    expiry: until,
+    vmID,
+    sticky,
+    attached,
+    policy,
+  } = read.value;
   if (state === "leased" && attached !== undefined)
-    return { attached, until: new Date(Date.now() + STICKY_TIME).toISOString() };
+    return {
+      attached,
+      until: new Date(Date.now() + STICKY_TIME).toISOString(),
+      ...policyPart(policy),
+    };
   const name = sticky && { sticky };
   if (state === "cooling" && name) return { until, ...name };
   const mac = state === "leased" ? parseMac(text) : undefined;
   // Older releases wrote no kind. There a lease with a MAC and an end is a guest's.
   const isGuest = holderKind === undefined ? until !== "" : holderKind === "guest";
   if (mac === undefined || !isGuest) return undefined;
-  return { mac, until, ...name, ...(vmID && { vmID }) };
+  return { mac, until, ...name, ...(vmID && { vmID }), ...policyPart(policy) };
 }

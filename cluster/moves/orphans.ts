@@ -9,7 +9,7 @@ import { readAs } from "#cluster/records.ts";
 import { type Move, moveSchema } from "./move-record.ts";
 import { MAX_RESERVED } from "./reserved-names.ts";
 
-const { from, home, lease, vm, reservedFor } = moveSchema.shape;
+const { from, home, lease, vm, reservedFor, policy } = moveSchema.shape;
 
 /** Without a field `ip`, so that no release reads it as a reserved name. */
 const schema = z.object({
@@ -18,6 +18,7 @@ const schema = z.object({
   lease,
   vm,
   reservedFor,
+  policy,
   /** The VM's trusted name. */
   name: z.optional(z.string()),
   /** The address is that of the VM's first interface. */
@@ -46,7 +47,12 @@ export const holderName = (orphan: Orphan): string =>
 
 /** The move as the dead node would have released it. */
 export function releasedFor(move: Move, orphan: Orphan): Move {
-  const released = { ...move, home: orphan.home, reservedFor: orphan.reservedFor };
+  const released = {
+    ...move,
+    home: orphan.home,
+    reservedFor: orphan.reservedFor,
+    policy: orphan.policy,
+  };
   return move.wakes === undefined
     ? { ...released, vm: orphan.vm, lease: orphan.lease }
     : { ...released, vm: { ...orphan.vm, lastLease: orphan.lease }, lease: undefined };

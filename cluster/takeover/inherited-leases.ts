@@ -6,6 +6,7 @@ import { formatPrefix, parsePrefix } from "#core/address/prefix.ts";
 import type { Lease } from "#core/ledger/lease.ts";
 import type { LedgerRecord } from "#core/ledger/record.ts";
 import { STATIC_POOL } from "#core/ledger/static-hosts.ts";
+import { policyPart } from "#core/policy/policy.ts";
 import { NODE_POOL } from "#core/space/pool.ts";
 import type { Millis } from "#core/time.ts";
 import type { KnownAddress, Place } from "./place.ts";
@@ -22,6 +23,7 @@ const vmSchema = z.object({
   name: z.string(),
   macs: z.array(z.string()),
   sources: z.array(z.string()),
+  policy: z.optional(z.string()),
 });
 
 /** As after a reboot, VMs keep their leases and names. The addresses of containers cool down until `rested`. */
@@ -48,13 +50,19 @@ export function inheritedRecords(
 }
 
 function leaseOf(
-  { state, mac: text, expiry, vmID, sticky, cocoon, attached }: KnownAddress,
+  { state, mac: text, expiry, vmID, sticky, cocoon, attached, policy }: KnownAddress,
   common: Pick<Lease, "ip" | "pool" | "sequence" | "since">,
   rested: Millis,
 ): Lease {
   const [mac, until] = [parseMac(text), Date.parse(expiry)];
   const named = { ...common, ...(sticky !== undefined && { sticky }) };
-  const held = { ...named, ...(cocoon && { cocoon }), state: "leased", routed: true } as const;
+  const held = {
+    ...named,
+    ...(cocoon && { cocoon }),
+    ...policyPart(policy),
+    state: "leased",
+    routed: true,
+  } as const;
   if (state === "leased" && attached !== undefined) {
     const { netns, ...owner } = attached;
     const attachment = { netns, stamp: { bootId: "of the replaced machine", boottime: "0" } };
@@ -73,7 +81,7 @@ function vmIn(stored: unknown): readonly LedgerRecord[] {
   if (data === undefined) return [];
   const macs = data.macs.flatMap((text) => parseMac(text) ?? []);
   const sources = data.sources.flatMap((text) => parsePrefix(text) ?? []).map(formatPrefix);
-  return [{ kind: "vm", vm: { name: data.name, macs, sources } }];
+  return [{ kind: "vm", vm: { name: data.name, macs, sources, ...policyPart(data.policy) } }];
 }
 
 function reservationIn(stored: unknown): readonly LedgerRecord[] {

@@ -50,7 +50,7 @@ export interface Place {
 export interface KnownAddress
   extends
     Pick<AddressRecord, "state" | "mac" | "expiry">,
-    Partial<Pick<AddressRecord, "vmID" | "sticky" | "cocoon" | "attached">> {
+    Partial<Pick<AddressRecord, "vmID" | "sticky" | "cocoon" | "attached" | "policy">> {
   readonly ip: Ip;
 }
 

@@ -13,9 +13,9 @@ export type MoveStep = (typeof MOVE_STEPS)[number];
  * What a broker says in its session that it can do; earlier releases say nothing. `routed-moves`: it has no cloud and routes single
  * addresses to other nodes. `checked-moves`: it checks why an address is fetched before it lets go. `vm-records`: it takes
  * a VM's record and reservation with its address. `no-follow`: it fetches no address for a MAC. `lost-blocks`: it reports the
- * blocks that a restored store has lost.
+ * blocks that a restored store has lost. `policies`: it enforces the VMs' network policies.
  */
-export type Feature = "routed-moves" | "checked-moves" | "vm-records" | "no-follow" | "lost-blocks";
+export type Feature = "routed-moves" | "checked-moves" | "vm-records" | "no-follow" | "lost-blocks" | "policies";
 
 /** A machine under its name. */
 export interface Member {

@@ -9,6 +9,7 @@ import { type ReservationHolder, describeHolder } from "#core/ledger/reservation
 import { STATIC_UNTIL, isStatic } from "#core/ledger/static-lease.ts";
 import type { VmRecord } from "#core/ledger/vm-records.ts";
 import { userOf } from "#core/ledger/vm.ts";
+import { policyPart } from "#core/policy/policy.ts";
 import type { DecisionTime } from "#core/time.ts";
 import { Draft } from "./decision-draft.ts";
 import { type Decision, unchanged } from "./effects.ts";
@@ -78,7 +79,7 @@ export function decideLeave(ledger: Ledger, ip: Ip, carried: CarriedVm): Decisio
  */
 export function decideTakeRecord(
   ledger: Ledger,
-  { name, macs, sources }: VmRecord,
+  { name, macs, sources, policy }: VmRecord,
   isNamed: boolean,
 ): Decision<string | undefined> {
   const own = ledger.vms.get(name) ?? { macs: [], sources: [] };
@@ -89,6 +90,7 @@ export function decideTakeRecord(
     name,
     macs: isNamed ? own.macs : [...macs, ...own.macs],
     sources: [...sources, ...own.sources],
+    ...policyPart(policy),
     isCarried: sources.length === 0,
   });
   return { ...unchanged(outcome instanceof BrokerError ? outcome.message : undefined), changes };

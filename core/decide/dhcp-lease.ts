@@ -48,6 +48,7 @@ export function leaseFor(
     ...(probe ? { until: now + PROBE_GRACE } : lifetimes(renewed, ipv6, now, seconds * 1_000)),
     ...(details === undefined ? {} : { guest: details }),
     ...(cocoon === undefined ? {} : { cocoon }),
+    ...(held?.policy === undefined ? {} : { policy: held.policy }),
   };
 }
 

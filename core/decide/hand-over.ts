@@ -17,6 +17,7 @@ import { STATIC_POOL } from "#core/ledger/static-hosts.ts";
 import { isStatic } from "#core/ledger/static-lease.ts";
 import { isCocoonVm, userOf } from "#core/ledger/vm.ts";
 import { QUARANTINE_TIME } from "#core/limits.ts";
+import { policyPart } from "#core/policy/policy.ts";
 import { NODE_POOL } from "#core/space/pool.ts";
 import { DAY, type DecisionTime, type Millis, type Stamp } from "#core/time.ts";
 import { Draft } from "./decision-draft.ts";
@@ -31,6 +32,8 @@ export interface Holder {
   readonly attached?: Attached | undefined;
   readonly sticky?: string | undefined;
   readonly vmID?: string | undefined;
+  /** The VM's own. */
+  readonly policy?: string | undefined;
   /** The VM has the address's IPv6 twin by DHCPv6. */
   readonly hasTwin?: boolean | undefined;
   readonly until: Millis;
@@ -75,6 +78,7 @@ export function decideHandOver(
     ...(owner === undefined ? {} : { owner }),
     ...(mac === undefined ? {} : { mac }),
     ...(sticky === undefined ? {} : { sticky }),
+    ...policyPart(lease?.policy),
     ...(dhcp6End(lease) > now && twinFor(until - now)),
   });
   // The pool may have grown over a static host's address. Its reservation must not serve it once it has left.
@@ -93,7 +97,7 @@ export function decideHandOver(
 export function holderOf(lease: Lease | undefined): Holder | undefined {
   if (lease?.until === undefined) return undefined;
   const { owner, sticky, until } = lease;
-  const kept = { until, ...(sticky && { sticky }) };
+  const kept = { until, ...(sticky && { sticky }), ...policyPart(lease.policy) };
   if (owner?.kind === "guest")
     return { ...kept, mac: owner.mac, ...(lease.dhcp6 && { hasTwin: true }) };
   if (owner?.kind !== "container") return sticky === undefined ? undefined : kept;
@@ -109,7 +113,7 @@ export function holderOf(lease: Lease | undefined): Holder | undefined {
 export function decideTakeOver(
   ledger: Ledger,
   pool: Pool,
-  { ip, mac, attached, sticky, vmID, hasTwin, until }: Holder & { readonly ip: Ip },
+  { ip, mac, attached, sticky, vmID, hasTwin, policy, until }: Holder & { readonly ip: Ip },
   { now, bootId }: DecisionTime,
 ): Decision<void> {
   const before = ledger.lease(ip)?.state;
@@ -121,7 +125,7 @@ export function decideTakeOver(
   }
   const name = sticky === undefined ? {} : { sticky };
   const common = { ip, pool: pool.name, sequence: draft.nextSequence(), since: now, ...name };
-  const held = { ...common, state: "leased", routed: pool.routed } as const;
+  const held = { ...common, ...policyPart(policy), state: "leased", routed: pool.routed } as const;
   let lease: ContainerLease | GuestLease;
   if (attached !== undefined) {
     const { netns, ...key } = attached;

@@ -23,6 +23,8 @@ export interface NicRequest {
   readonly ip?: Ip | undefined;
   /** The VM is about to migrate here, and its address is still on its old node. */
   readonly incoming?: boolean | undefined;
+  /** Default: the one that the VM has. Empty: the node's default. */
+  readonly policy?: string | undefined;
 }
 
 /** What the host knows about its ports. */

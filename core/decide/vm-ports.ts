@@ -8,9 +8,11 @@ import type { Ledger } from "#core/ledger/ledger.ts";
 import { type Change, putVm, vmKey } from "#core/ledger/record.ts";
 import { isServed } from "#core/ledger/static-hosts.ts";
 import type { VmPort, VmRecord } from "#core/ledger/vm-records.ts";
+import { policyPart } from "#core/policy/policy.ts";
 import { placeOfFamily } from "#core/space/pool.ts";
 import type { DecisionTime } from "#core/time.ts";
 import { exhausted } from "./attach-refusals.ts";
+import { hasAvailable } from "./capacity.ts";
 import { chooseAddress, cursorName } from "./choose-address.ts";
 import { Draft } from "./decision-draft.ts";
 import { leaseFor } from "./dhcp-lease.ts";
@@ -51,6 +53,8 @@ export function decideAttachVm(
   { now }: DecisionTime,
 ): Decision<AttachedNic | BrokerError> {
   const { name, seconds } = request;
+  const before = ledger.vms.get(name);
+  const policy = request.policy ?? before?.policy;
   const nic = chooseNic(ledger, request, site);
   if (nic instanceof BrokerError) return unchanged(nic);
   const { mac, formerMac } = nic;
@@ -58,6 +62,8 @@ export function decideAttachVm(
   if (recorded instanceof BrokerError) return unchanged(recorded);
   const draft = new Draft(ledger);
   draft.changes.push(...recorded);
+  if (nic.isRepeat && before !== undefined && policy !== undefined && policy !== before.policy)
+    draft.changes.push(putVm({ ...before, policy }));
   for (const lease of formerMac === undefined ? [] : ledger.heldByGuest(formerMac))
     draft.release(lease, now, "replaced");
   const outcome = { mac, nic: nic.macs.indexOf(mac), ip: undefined, isNewLease: false };
@@ -65,7 +71,7 @@ export function decideAttachVm(
 
   const ip = addressFor(ledger, pool, request, nic);
   if (ip instanceof BrokerError) {
-    const isFull = ip.code === "pool-exhausted";
+    const isFull = ip.code === "pool-exhausted" && !hasAvailable(ledger, pool);
     return unchanged(ip, isFull ? [{ event: "pool.exhausted", pool: pool.name, name }] : []);
   }
   const held = ledger.heldByGuest(mac).find((lease) => lease.ip === ip);
@@ -74,7 +80,7 @@ export function decideAttachVm(
       if (other !== held) draft.release(other, now, "moved");
     const lease = leaseFor(draft, pool, { mac, ip, seconds, vmID: name }, held, now);
     const { owner } = lease;
-    draft.put(lease);
+    draft.put({ ...lease, ...policyPart(policy) });
     // A reservation by MAC has just moved to the new MAC, and needs no last user.
     const reservation = ledger.reservations.at(ip);
     if (reservation?.holder.kind === "vm") draft.changes.push(...recordUse(reservation, ip, owner));
@@ -90,7 +96,7 @@ export function decideAttachVm(
 
 function recordPort(
   ledger: Ledger,
-  { name, port }: NicRequest,
+  { name, port, policy }: NicRequest,
   { mac, macs }: Nic,
 ): readonly Change[] | BrokerError {
   const before = ledger.vms.get(name);
@@ -100,6 +106,7 @@ function recordPort(
   const others = (before?.ports ?? []).filter((one) => one.mac !== mac && macs.includes(one.mac));
   const vm: VmRecord = {
     ...(before ?? { name, sources: [], transient: true }),
+    ...(policy !== undefined && { policy }),
     macs,
     ports: [...others, { ...port, mac, broughtMac }],
   };

@@ -57,17 +57,24 @@ export interface VmChange {
   readonly name: string;
   readonly macs?: readonly Mac[] | undefined;
   readonly sources?: readonly string[] | undefined;
+  readonly policy?: string | undefined;
   /** A move brings the record. Unlike the operator, it does not make the record or its MACs last. */
   readonly isCarried?: boolean;
 }
 
 /** Writes the record, and labels the leases of its MACs with its name. */
 export function decideSetVm(ledger: Ledger, change: VmChange): Decision<VmRecord | BrokerError> {
-  const { name } = change;
+  const { name, policy } = change;
   const before = ledger.vms.get(name);
   const macs = [...new Set(change.macs ?? before?.macs)];
   const sources = [...new Set(change.sources ?? before?.sources)];
-  const vm = { ...keptOf(before, macs, change), name, macs, sources };
+  const vm = {
+    ...keptOf(before, macs, change),
+    name,
+    macs,
+    sources,
+    ...(policy !== undefined && { policy }),
+  };
   // Release 0.2.0 let a record grow beyond the limit. Such a record may stay as it is.
   if (macs.length > Math.max(MAX_LIST, before?.macs.length ?? 0))
     return unchanged(tooManyMacs(name));
@@ -175,7 +182,8 @@ export function decideReleaseVm(
     if (lease.endsWithPort !== true) draft.put({ ...lease, endsWithPort: true });
   for (const lease of leases) draft.release(lease, now, "vm-deleted");
   const kept = reservationsOfVm(ledger, name).length + ledger.reservations.floatingOf(name).length;
-  if (kept === 0 && ledger.vms.get(name)?.sources.length === 0)
+  const record = ledger.vms.get(name);
+  if (kept === 0 && record?.sources.length === 0 && !record.policy)
     draft.changes.push({ op: "delete", key: vmKey(name) });
   return draft.decision(leases.map(({ ip }) => ip));
 }

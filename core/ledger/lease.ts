@@ -80,6 +80,8 @@ interface Allocation {
   /** Set while a guest that was found by ARP has not asked by DHCP. Its address may be static, or leased for any time. */
   readonly adopted?: true;
   readonly dhcp6?: Dhcp6Grant;
+  /** The VM's own network policy. It applies where no record names one. */
+  readonly policy?: string;
   /** Set while a guest has no port. */
   readonly absence?: Absence;
   /** Set on the static lease of a VM that was released or removed while it still had a port. */

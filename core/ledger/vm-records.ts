@@ -31,6 +31,8 @@ export interface VmRecord {
   readonly ports?: readonly VmPort[];
   /** Only `attach` has written the record. It ends when the VM has neither a port nor a lease. */
   readonly transient?: true;
+  /** The name of its network policy. Absent or empty: the node's default. */
+  readonly policy?: string;
 }
 
 const portKey = ({ boot, index }: PortId): string => `${boot} ${index}`;

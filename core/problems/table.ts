@@ -7,6 +7,7 @@ import { DOCTOR_PROBLEMS } from "./doctor.ts";
 import { HOST_PROBLEMS } from "./host.ts";
 import { IPV6_PROBLEMS } from "./ipv6.ts";
 import { KUBERNETES_PROBLEMS } from "./kubernetes.ts";
+import { POLICY_PROBLEMS } from "./policies.ts";
 import { POOL_PROBLEMS } from "./pool.ts";
 import { PORT_PROBLEMS } from "./ports.ts";
 import { PROVISION_PROBLEMS } from "./provision.ts";
@@ -33,6 +34,7 @@ export const PROBLEMS = {
   ...HOST_PROBLEMS,
   ...IPV6_PROBLEMS,
   ...KUBERNETES_PROBLEMS,
+  ...POLICY_PROBLEMS,
   ...POOL_PROBLEMS,
   ...PORT_PROBLEMS,
   ...PROVISION_PROBLEMS,

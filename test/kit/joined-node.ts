@@ -11,6 +11,7 @@ import { loadConfig } from "#config/load.ts";
 import { systemClock } from "#service/system-clock.ts";
 import { blankPool } from "#state/pool-file.ts";
 import { BOOT } from "#test/core/lease-fixtures.ts";
+import { usualPolicies } from "./usual-policies.ts";
 import { leasingOn } from "./leasing-on.ts";
 import { ownedAddresses } from "./owned-addresses.ts";
 import { quietTelemetry } from "./services-on.ts";
@@ -66,6 +67,7 @@ export async function joinedNode(
         arrived: never,
       },
       site: never,
+      policies: usualPolicies,
       problems: async () => [],
       clock: { ...systemClock, ahead: () => 0 },
       bootId: BOOT,

@@ -17,6 +17,7 @@ import { type PoolFile, blankPool } from "#state/pool-file.ts";
 import { editHoldings } from "#state/pool-holdings.ts";
 import type { TestCluster } from "./central-store.ts";
 import { type Joined, joinAs } from "./join-as.ts";
+import { usualPolicies } from "./usual-policies.ts";
 import { leasingOn } from "./leasing-on.ts";
 import { waitFor } from "./wait-for.ts";
 
@@ -142,6 +143,7 @@ export async function startMovingNode(
         settle: async () => undefined,
       },
       mirror: { note: () => undefined },
+      policies: usualPolicies,
       ownInCloud: (ips) => ownInCloud(hands, { node: name, machine }, ips),
       ports: {
         isPresent: (mac) => guests.has(mac),

@@ -118,7 +118,7 @@ test("a bad record costs only itself, and is named", async () => {
 
 test("a ledger of a later release is refused by name and stays as it is (NODE-27)", async () => {
   await fill();
-  const later = JSON.stringify([2, "what only that release knows"]);
+  const later = JSON.stringify([3, "what only that release knows"]);
   const writer = await openWriter(folderDisk(path));
   await writer.commit([{ key: "lease 10.77.0.3", value: later }]);
   await writer.close();

@@ -42,7 +42,7 @@ describe("the file", () => {
       "unsupported-version",
       "format 2",
     ],
-    ["with a later record", changed("\t[1,", "\t[2,"), "unsupported-version", "version 2"],
+    ["with a later record", changed("\t[1,", "\t[3,"), "unsupported-version", "version 3"],
     ["with what is no record", changed("\t[1,", "\t[1,7,"), "invalid-config", "not a record"],
   ])("%s is refused", (_what, copy, code, message) => {
     expect(() => read(copy)).toThrow(

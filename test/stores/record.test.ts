@@ -106,9 +106,9 @@ test("a guest's record from before guests had machines' names is read", () => {
 });
 
 test("a record of a later version is told from a faulty one", () => {
-  const later = Buffer.from(JSON.stringify([2, "whatever it holds"]));
+  const later = Buffer.from(JSON.stringify([3, "whatever it holds"]));
   expect(decodeRecord("lease 10.0.0.1", later)).toEqual({
-    fault: "record version 2 is not known here",
+    fault: "record version 3 is not known here",
     newer: true,
   });
 });

@@ -1,7 +1,7 @@
 // Changes and reads the elements of nftables sets over an open netlink socket (linux/netfilter/nf_tables.h).
 
 import { type Ip, type Mac, ipv4ToUint, macFromBytes, writeMac } from "#core/address/address.ts";
-import type { ElementChange, NftSets, SetName } from "#broker/node/port-kernel.ts";
+import type { ElementChange, NftSets, SetName, TableName } from "#broker/node/port-kernel.ts";
 import {
   HEADER_BYTES,
   NESTED,
@@ -16,6 +16,7 @@ import {
 import { type NetlinkCalls, check } from "#broker/linux/netlink/netlink-calls.ts";
 import { ipBytes, readIp } from "#broker/linux/netlink/route-codec.ts";
 
+export const NFNLGRP_NFTABLES = 7;
 const SUBSYSTEM = 10;
 /** NFT_MSG_NEWSETELEM, GETSETELEM and DELSETELEM in that subsystem. */
 const message = { add: 0xa0c, get: 0xa0d, delete: 0xa0e } as const;
@@ -30,6 +31,7 @@ const BATCH_BEGIN = writeMessage(16, flag.request, 0, 0, Buffer.of(0, 0, 0, SUBS
 const BATCH_END = writeMessage(17, flag.request, 0, 0, Buffer.of(0, 0, 0, SUBSYSTEM));
 /** An error quotes its message, and must fit the read buffer. */
 const KEYS_PER_MESSAGE = 192;
+const VERDICTS_PER_MESSAGE = 64;
 const MESSAGE_BYTES = 12 * 1024;
 /** Below the default send buffer. Larger changes take several transactions, in order. */
 const BATCH_BYTES = 128 * 1024;
@@ -48,15 +50,18 @@ export function nftSets(calls: NetlinkCalls, notifications: NetlinkCalls): NftSe
   return {
     change(changes) {
       let at = start;
-      for (const { op, set, keys } of changes)
-        for (let from = 0; from < keys.length; from += KEYS_PER_MESSAGE) {
+      for (const { op, set, keys, chain } of changes) {
+        const step = chain === undefined ? KEYS_PER_MESSAGE : VERDICTS_PER_MESSAGE;
+        for (let from = 0; from < keys.length; from += step) {
           if (at + MESSAGE_BYTES > BATCH_BYTES) at = send(at);
           at = writeChange(batch, view, at, {
             op,
             set,
-            keys: keys.slice(from, from + KEYS_PER_MESSAGE),
+            chain,
+            keys: keys.slice(from, from + step),
           });
         }
+      }
       if (at > start) send(at);
     },
     keys(set) {
@@ -73,17 +78,37 @@ export function nftSets(calls: NetlinkCalls, notifications: NetlinkCalls): NftSe
       });
       return code === 0 ? keys : undefined;
     },
-    writers(tables) {
-      const writers = new Set<number>();
-      const { lost, more } = notifications.drain(READ_LIMIT, ({ body, port }) => {
-        if (writers.has(port)) return;
-        const name = (): string => readText(readAttributes(body, FIXED_BYTES).get(list.table));
-        if (tables.some(({ family, table }) => body[0] === families[family] && name() === table))
-          writers.add(port);
-      });
-      return lost || more ? "lost" : writers.size;
-    },
+    writers: (tables) => tableWriters(notifications, tables),
   };
+}
+
+export function tableWriters(
+  notifications: NetlinkCalls,
+  tables: readonly TableName[],
+  mayBeFilled?: (set: string) => boolean,
+): number | "lost" {
+  const writers = new Set<number>();
+  const { lost, more } = notifications.drain(READ_LIMIT, ({ type, body, port }) => {
+    if (writers.has(port)) return;
+    if (
+      type === message.add &&
+      mayBeFilled?.(readText(readAttributes(body, FIXED_BYTES).get(list.set)))
+    )
+      return;
+    const name = (): string => readText(readAttributes(body, FIXED_BYTES).get(list.table));
+    if (tables.some(({ family, table }) => body[0] === families[family] && name() === table))
+      writers.add(port);
+  });
+  return lost || more ? "lost" : writers.size;
+}
+
+/** NFTA_SET_ELEM_DATA, which holds NFTA_DATA_VERDICT with its code, NFT_GOTO, and its chain. */
+function verdictOf(chain: string): Buffer {
+  const code = attribute(1, Buffer.of(0xff, 0xff, 0xff, 0xfc));
+  return attribute(
+    2 | NESTED,
+    attribute(2 | NESTED, Buffer.concat([code, attribute(2, text(chain))])),
+  );
 }
 
 interface SetLayout {
@@ -119,11 +144,13 @@ function writeChange(
   batch: Buffer,
   view: DataView,
   start: number,
-  { op, set, keys }: ElementChange,
+  { op, set, keys, chain }: ElementChange,
 ): number {
   const { name, keyBytes, offsets } = layoutOf(set);
   const elementBytes = KEY_DEPTH * 4 + ((keyBytes + 3) & ~3);
-  const listBytes = 4 + keys.length * elementBytes;
+  const verdict = chain === undefined ? undefined : verdictOf(chain);
+  const wholeBytes = elementBytes + (verdict?.length ?? 0);
+  const listBytes = 4 + keys.length * wholeBytes;
   const listAt = start + HEADER_BYTES + name.length;
   // The sequence number, the port and all padding stay zero.
   batch.fill(0, start, listAt + listBytes);
@@ -135,7 +162,7 @@ function writeChange(
   view.setUint32(listAt, listBytes | ((list.elements | NESTED) << 16), true);
   let element = listAt + 4;
   for (const key of keys) {
-    view.setUint32(element, elementBytes | ((1 | NESTED) << 16), true);
+    view.setUint32(element, wholeBytes | ((1 | NESTED) << 16), true);
     view.setUint32(element + 4, (elementBytes - 4) | ((1 | NESTED) << 16), true);
     view.setUint32(element + 8, (4 + keyBytes) | (1 << 16), true);
     const values = key.split(" . ");
@@ -149,7 +176,8 @@ function writeChange(
       else if (field === "ipv6_addr") batch.set(ipBytes(value as Ip), at);
       else view.setUint32(at, Number(value), true);
     }
-    element += elementBytes;
+    verdict?.copy(batch, element + elementBytes);
+    element += wholeBytes;
   }
   return element;
 }

@@ -12,12 +12,11 @@ import { openFrameSocket } from "#broker/linux/packets/dhcp-libc.ts";
 import { checkDhcpPort } from "#broker/linux/packets/dhcp-socket.ts";
 import { type DescriptorStore, bindFrameLog, lastingFrameLog } from "./frame-log.ts";
 import { NetlinkCalls, isSpoken, protocol } from "#broker/linux/netlink/netlink-calls.ts";
-import { nftSets } from "./nft-sets.ts";
+import { NFNLGRP_NFTABLES, nftSets } from "./nft-sets.ts";
 import { scanBridge, sendArpReply } from "./port-arp.ts";
 import { portLinks } from "./port-links.ts";
 
 const RTNLGRP_LINK = 1;
-const NFNLGRP_NFTABLES = 7;
 const NOTIFICATION_BYTES = 4 << 20;
 /** Holds at least as many requests as the DHCP socket. */
 const REQUEST_LOG_BYTES = 16 << 20;

@@ -1,0 +1,106 @@
+// Wires the VMs' network policies. Their controller starts with the first policy, so a node without one has no rule and no work.
+
+import type { Ip } from "#core/address/address.ts";
+import type { Prefix } from "#core/address/prefix.ts";
+import { parseRoute } from "#core/dhcp-values.ts";
+import type { Lease } from "#core/ledger/lease.ts";
+import type { Change } from "#core/ledger/record.ts";
+import { isPodLease } from "#core/policy/assign.ts";
+import { OPEN, policyPart } from "#core/policy/policy.ts";
+import type { VmPolicies } from "#broker/api/vm-policy.ts";
+import { guardSets } from "#broker/node/guard-sets.ts";
+import type { PolicyController } from "#broker/policy/controller.ts";
+import { POLICY_TABLES, hasPolicyTable } from "#broker/node/policy-sets.ts";
+import { type Task, after } from "#broker/task.ts";
+import type { Host } from "./open.ts";
+
+export interface Policies extends VmPolicies, Task {
+  /** Resolves when the kernel has the rules of every defined policy. */
+  activate(): Promise<void>;
+  /** Call it when the guards have recalled the running VMs. `cluster` gives the ranges that are not the internet. */
+  start(cluster: () => readonly Prefix[]): Promise<void>;
+  /** Undefined for a lease that is no VM's, and on a node without policies. */
+  readonly ofLease: (lease: Lease) => { policy?: string; policyInForce: string } | undefined;
+}
+
+/** Call it before the bridge is set up. After a reboot, the broker does not start if it cannot enforce the policies. */
+export async function openPolicies(host: Host): Promise<Policies> {
+  const { served, kernel, services } = host;
+  const { ledger } = services;
+  const activated = Promise.withResolvers<void>();
+  let controller: PolicyController | undefined;
+  let clusterRanges: () => readonly Prefix[] = () => [];
+
+  async function activate(): Promise<PolicyController> {
+    const { wirePolicyController } = await import("./policy-controller.ts");
+    controller ??= wirePolicyController(host, () => clusterRanges());
+    activated.resolve();
+    return controller;
+  }
+  const isConfigured = (): boolean =>
+    served.config.vmPolicy !== OPEN || Object.keys(served.config.policies).length > 0;
+  const isRecorded = [ledger.vms.all(), ledger.leases()].some((all) =>
+    Iterator.from<{ readonly policy?: string }>(all).some(({ policy }) => policy !== undefined),
+  );
+  const hadTable = hasPolicyTable(kernel.sets);
+  if (isConfigured() || isRecorded) {
+    const first = await activate();
+    // An earlier broker's tables know the running VMs' ports, which this broker has not recalled yet.
+    if (!hadTable) await first.write();
+  } else if (hadTable)
+    for (const table of POLICY_TABLES)
+      if ((await host.nft.list(table)) !== undefined)
+        await host.nft.write(`delete table ${table.family} ${table.table}\n`);
+  served.onChange(() => void (controller === undefined && isConfigured() && activate()));
+  services.onCommit((changes) => {
+    if (controller === undefined && changes.some(namesPolicy)) void activate();
+  });
+
+  return {
+    ...after(activated.promise, {
+      name: "policies",
+      run: async (signal) => controller?.run(signal),
+    }),
+    async start(cluster) {
+      clusterRanges = cluster;
+      controller?.assignments.reload();
+      // The earlier tables stay. The task reports the failure, and tries again.
+      await controller?.write().catch(() => undefined);
+    },
+    settings: () => served.config,
+    routers: () => routesThroughVms(host).map(({ router }) => router),
+    checksMacs: () => checksMacs(host),
+    hasCocoon: () => host.cocoonClient.exists(),
+    prepare: async (policy) => (await activate()).prepare(policy),
+    activate: async () => (await activate()).enforced(),
+    enforced: async () => controller?.enforced(),
+    kept: async () => controller?.kept(),
+    inForce: (own) => controller?.inForce(own),
+    ownOf: (lease) => controller?.assignments.ownPolicy(lease),
+    ofLease(lease) {
+      if (controller === undefined || lease.state !== "leased") return undefined;
+      const policy = controller.assignments.ownPolicy(lease);
+      if (policy === undefined && isPodLease(lease)) return undefined;
+      return { ...policyPart(policy), policyInForce: controller.inForceFor(lease) };
+    },
+  };
+}
+
+export const checksMacs = ({ config, kernel }: Host): boolean =>
+  config.guestMacCheck && kernel.sets.keys(guardSets.alive) !== undefined;
+
+/** The routes of `dhcp.routes` whose router is not the node. */
+export function routesThroughVms(host: Host): readonly { destination: Prefix; router: Ip }[] {
+  const notVms = ["0.0.0.0", ...host.blocks().map(({ gateway }) => gateway)];
+  return host.served.config.dhcpRoutes
+    .map(parseRoute)
+    .filter((route) => typeof route !== "string")
+    .flatMap(({ destination, router }) =>
+      router === undefined || notVms.includes(router) ? [] : { destination, router },
+    );
+}
+
+const namesPolicy = (change: Change): boolean =>
+  change.op === "put" &&
+  ((change.record.kind === "vm" && Boolean(change.record.vm.policy)) ||
+    (change.record.kind === "lease" && change.record.lease.policy !== undefined));

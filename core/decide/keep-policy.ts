@@ -1,0 +1,51 @@
+// Writes each VM's policy into its leases, so that the policy outlasts the VM's record and moves with its address.
+
+import type { Ip, Mac } from "#core/address/address.ts";
+import type { Lease } from "#core/ledger/lease.ts";
+import type { Ledger } from "#core/ledger/ledger.ts";
+import { type Change, putVm } from "#core/ledger/record.ts";
+import { Draft } from "./decision-draft.ts";
+import type { Decision } from "./effects.ts";
+
+export function decideKeepPolicies(
+  ledger: Ledger,
+  ips: Iterable<Ip>,
+  policyOf: (lease: Lease) => string | undefined,
+): Decision<void> {
+  const draft = new Draft(ledger);
+  for (const ip of ips) {
+    const held = ledger.lease(ip);
+    if (held?.state !== "leased") continue;
+    const { policy: before, ...lease } = held;
+    const policy = policyOf(held);
+    if (policy !== before) draft.put(policy === undefined ? lease : { ...lease, policy });
+  }
+  return draft.decision(undefined);
+}
+
+/** A VM that comes from another node with a policy of its own. */
+export interface ArrivingVm {
+  readonly policy: string;
+  readonly mac: Mac | undefined;
+  /** The name under which it wakes, perhaps with a new MAC and without its lease. */
+  readonly wakes: string | undefined;
+}
+
+/** A record decides before a lease, so this node's records of the VM get its policy. They may be from an earlier stay. */
+export function policyChanges({ vms }: Ledger, { policy, mac, wakes }: ArrivingVm): Change[] {
+  const named = wakes ? (vms.get(wakes) ?? { name: wakes, macs: [], sources: [] }) : undefined;
+  return [...new Set([mac && vms.ofMac(mac), named])].flatMap((vm) =>
+    vm === undefined || vms.get(vm.name)?.policy === policy ? [] : putVm({ ...vm, policy }),
+  );
+}
+
+/** The store has the policy of an address that has left. */
+export function decideForgetPolicy(ledger: Ledger, ip: Ip): Decision<void> {
+  const draft = new Draft(ledger);
+  const left = ledger.lease(ip);
+  if (left?.state === "quarantined" && left.policy !== undefined) {
+    const { policy: _policy, ...lease } = left;
+    draft.put(lease);
+  }
+  return draft.decision(undefined);
+}
