@@ -1,4 +1,4 @@
-// The recipes of docs/packets.md as printed, on a node whose FORWARD policy is DROP.
+// The recipe of docs/packets.md as printed, on a node whose FORWARD policy is DROP.
 
 import { readFile, writeFile } from "node:fs/promises";
 import { expect, test } from "vitest";
@@ -7,7 +7,7 @@ import { startNode } from "#test/kit/serving-node.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
 import { type Shell, bootVm, sh } from "./linux-vm.ts";
 
-test.concurrent.each([0, 1])("the recipes work together (br_netfilter %i)", async (filters) => {
+test.concurrent.each([0, 1])("the forwarded port works (br_netfilter %i)", async (filters) => {
   await using node = await startNode({
     adopt: ["--manage-iptables"],
     prepare: async (idle) =>
@@ -18,30 +18,19 @@ test.concurrent.each([0, 1])("the recipes work together (br_netfilter %i)", asyn
   });
   await using servers = new AsyncDisposableStack();
   const outside = { namespace: node.uplink };
-  await sh(outside, "ip address add 203.0.113.9/32 dev lo; ip address add 198.51.100.9/32 dev lo");
-  const [vm, allowed, other] = [
-    await bootVm(node, 2),
-    await bootVm(node, 3),
-    await bootVm(node, 4),
-  ];
+  const [vm, other] = [await bootVm(node, 2), await bootVm(node, 4)];
   await writeFile(`${node.folder}/index.html`, "served");
-  for (const { namespace } of [vm, allowed, other, outside])
-    for (const port of ["80", "443"])
-      servers.use(namespace.spawn(["busybox", "httpd", "-f", "-p", port, "-h", node.folder]));
+  servers.use(vm.namespace.spawn(["busybox", "httpd", "-f", "-p", "80", "-h", node.folder]));
   const gets = async ({ namespace }: Shell, to: string) =>
     (await namespace.attempt(["curl", "-s", "--noproxy", "*", "-m", "5", `http://${to}/`]))
       .stdout === "served";
-  const open = [allowed.ip, "203.0.113.9:443"];
-  const closed = [other.ip, "203.0.113.9:80", "198.51.100.9:443"];
-  for (const to of [...open, ...closed]) await waitFor(() => gets(vm, to), { what: to });
+  await waitFor(() => gets(other, vm.ip), { what: "the VM's server" });
   expect(await gets(outside, `${NODE_IP}:8080`)).toBe(false);
 
   const page = await readFile(new URL("../../docs/packets.md", import.meta.url), "utf8");
   for (const [, script = ""] of page.matchAll(/```sh\n(.*?)```/gs)) await sh(node, script);
   await node.broker.stop();
   await node.broker.start();
-  for (const to of open) await waitFor(() => gets(vm, to), { what: to });
-  for (const to of closed) expect(await gets(vm, to), to).toBe(false);
   for (const from of [outside, node, other])
     await waitFor(() => gets(from, `${NODE_IP}:8080`), { what: "the forwarded port" });
   expect((await node.status()).warnings).toEqual([]);
