@@ -15,7 +15,7 @@ const FIREWALL = ["iptables-nft", "iptables-legacy", "ip6tables-nft", "ip6tables
 /** By name in /bin. Unpacked packages lack the links that Debian's alternatives make. */
 const PROGRAMS: Readonly<Record<string, string>> = {
   ...Object.fromEntries(
-    ["chroot", "readlink", "rm", "sleep", "ip", "tc", "bridge", "ss", "nft", ...FIREWALL].map(
+    ["chroot", "readlink", "rm", "sleep", "ip", "tc", "bridge", "ss", "nft", "dnsmasq", "setpriv", ...FIREWALL].map(
       (name) => [name, name],
     ),
   ),
@@ -84,6 +84,6 @@ function find(system: DebianSystem, folders: readonly string[], name: string): s
   const [path] = folders.flatMap((folder) => realPathIn(system, join(folder, name)) ?? []);
   if (path !== undefined) return path;
   throw new Error(
-    `The image needs ${name}. Install iproute2, iptables, nftables and containernetworking-plugins.`,
+    `The image needs ${name}. Install iproute2, iptables, nftables, dnsmasq-base and containernetworking-plugins.`,
   );
 }

@@ -55,6 +55,8 @@ function control(version: string, kib: number, target: Architecture): string {
     // `--skip-iptables` does without, nft is for the checks of guests' ports; a node whose conflists run containers has the bridge
     // plugin from somewhere.
     Recommends: "iproute2, iptables, nftables, containernetworking-plugins",
+    // For policies that list domains.
+    Suggests: "dnsmasq-base",
     Description: "addresses for containers and virtual machines of one node",
   };
   const text = [

@@ -44,6 +44,8 @@ export interface Holder {
   readonly place?: string | undefined;
   /** Running, off or gone. */
   readonly vmState?: string | undefined;
+  /** The VM's network policy, on a node that has any. */
+  readonly policy?: string | undefined;
   /** What is wrong with the holder. */
   readonly problem?: string | undefined;
   readonly since?: number | undefined;

@@ -209,6 +209,7 @@ async function pageOf(
     twins: dhcp.ipv6.twins,
     portOf: guards.portOf,
     stateOf: (lease) => bridge.stateOf(lease),
+    policyOf: (lease) => network.policies.ofLease(lease)?.policyInForce,
     problems,
     enlarge: () => enlargeOf(host).next,
     onCommit,

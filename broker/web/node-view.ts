@@ -32,6 +32,7 @@ export interface NodeSource {
   readonly history: Pick<History, "query" | "forecast">;
   readonly portOf: PortOf;
   readonly stateOf?: StateOf;
+  readonly policyOf?: (lease: Lease) => string | undefined;
   readonly problems: () => Promise<readonly Problem[]>;
   readonly enlarge: () => string;
   readonly onCommit: (action: () => void) => void;
@@ -144,7 +145,7 @@ function withHolder(
 }
 
 function* holdersOf(
-  { ledger, pool, clock, portOf, stateOf }: NodeSource,
+  { ledger, pool, clock, portOf, stateOf, policyOf }: NodeSource,
   troubled: ReadonlyMap<string, string>,
 ): Iterable<Holder> {
   const ahead = clock.ahead();
@@ -164,6 +165,7 @@ function* holdersOf(
       mac,
       place,
       vmState: stateOf?.(lease),
+      policy: policyOf?.(lease),
       problem: troubled.get(ip),
       since: lease.since + ahead,
     };

@@ -3,6 +3,10 @@
 import { RETRIES, type Rows } from "./row.ts";
 
 export const POLICY_PROBLEMS = {
+  "path/policy": {
+    why: "the policy {policy} does not allow it",
+    advice: "add an entry to that policy, or give the VM another",
+  },
   "policies/failed": {
     severity: "problem",
     what: "the VMs' policies cannot be written; the earlier rules stay, unless they were flushed",

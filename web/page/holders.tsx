@@ -17,6 +17,7 @@ export function HolderTable({
   select,
 }: HolderProps & { readonly place: string; readonly select: (ip: string) => void }): VNode {
   const hasStates = rows.some((row) => stateOf(row) !== undefined);
+  const hasPolicies = rows.some(({ policy }) => policy !== undefined);
   return (
     <section class="card">
       <h2>
@@ -39,6 +40,7 @@ export function HolderTable({
               <th>Address</th>
               <th>Kind</th>
               {hasStates && <th>State</th>}
+              {hasPolicies && <th class="wide">Policy</th>}
               <th class="wide">{place}</th>
               <th class="wide">MAC</th>
               <th class="wide">Since</th>
@@ -58,6 +60,7 @@ export function HolderTable({
                 </td>
                 <td>{KIND_NAMES[row.kind]}</td>
                 {hasStates && <td data-state={shownKind(row)}>{stateOf(row)}</td>}
+                {hasPolicies && <td class="wide">{row.policy}</td>}
                 <td class="wide">{row.place}</td>
                 <td class="wide mono">{row.mac}</td>
                 <td class="wide">{timeText(row.since)}</td>
@@ -90,6 +93,7 @@ export function Details({
     IPv6: holder?.ipv6,
     Kind: KIND_NAMES[holder?.kind ?? kindOf(cell)],
     State: holder?.vmState,
+    Policy: holder?.policy,
     Problem: holder?.problem,
     MAC: holder?.mac,
     On: holder?.place,

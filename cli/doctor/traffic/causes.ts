@@ -39,6 +39,8 @@ export interface Cause extends Report {
   readonly isInferred: boolean;
   /** A rule that our settings made dropped the packet. */
   readonly isOurs: boolean;
+  /** The network policy that refused the packet. */
+  readonly policy?: string;
 }
 
 /** Our tables and chains that hold only the drops that settings ask for. The source check is not among them. */
@@ -48,6 +50,10 @@ const CHANGES = /\b(?:[sd]nat|redirect|tproxy|set|TTL|NETMAP|NFQUEUE|fwd|dup)\b/
 
 const ruleText = ({ table, chain, rule }: TracedRule): string =>
   `table ${table}, chain ${chain}: ${rule}`;
+
+/** The policy whose chain of that kind holds the rule. */
+export const policyOf = ({ table, chain }: TracedRule, kind: "refuse" | "resolve"): string | undefined =>
+  table === "inet cocoon-net-policy" && chain.startsWith(`${kind}_`) ? chain.slice(kind.length + 1) : undefined;
 
 const foreignRules = ({ rules }: Journey): readonly TracedRule[] =>
   rules.filter(({ chain, table }) => !/cocoon-net/i.test(table + chain));
@@ -64,6 +70,9 @@ export async function findCause(flow: Flow, seen: Observation, peer?: PeerGatewa
   const isAnswerMissing = request.isDelivered && !hasReply;
   const lost = hasReply ? reply : request;
   const { drop } = lost;
+  const policy = drop && policyOf(drop, "refuse");
+  if (policy !== undefined)
+    return { ...problemOf("path/policy", { policy }), policy, isInferred: false, isOurs: true };
   const route = await routeOf(lost, seen.bridge);
   // The owner of that bridge often has a rule that drops the packet, but the route is the cause.
   const covered =
