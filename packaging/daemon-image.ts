@@ -15,9 +15,20 @@ const FIREWALL = ["iptables-nft", "iptables-legacy", "ip6tables-nft", "ip6tables
 /** By name in /bin. Unpacked packages lack the links that Debian's alternatives make. */
 const PROGRAMS: Readonly<Record<string, string>> = {
   ...Object.fromEntries(
-    ["chroot", "readlink", "rm", "sleep", "ip", "tc", "bridge", "ss", "nft", "dnsmasq", "setpriv", ...FIREWALL].map(
-      (name) => [name, name],
-    ),
+    [
+      "chroot",
+      "readlink",
+      "rm",
+      "sleep",
+      "ip",
+      "tc",
+      "bridge",
+      "ss",
+      "nft",
+      "dnsmasq",
+      "setpriv",
+      ...FIREWALL,
+    ].map((name) => [name, name]),
   ),
   sh: "dash",
   iptables: "iptables-nft",

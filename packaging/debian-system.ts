@@ -30,7 +30,8 @@ export const BUILD_MACHINE: DebianSystem = {
   },
 };
 
-const PACKAGES = "dash coreutils iproute2 iptables nftables dnsmasq-base util-linux containernetworking-plugins libstdc++6";
+const PACKAGES =
+  "dash coreutils iproute2 iptables nftables dnsmasq-base util-linux containernetworking-plugins libstdc++6";
 
 /** Downloads from the machine's apt sources into the empty folder `work`. The machine's own package lists stay as they are. */
 export function unpackArm64(work: string): DebianSystem {

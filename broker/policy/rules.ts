@@ -100,6 +100,8 @@ function chainsOf(rules: PolicyRules, name: string, policy: Policy): readonly st
     `counter name "${counterOf(name)}"`,
     // The kernel may send a reset for a link-local address through another interface.
     "ip6 saddr fe80::/10 reject with icmpv6 type admin-prohibited",
+    // br_netfilter would send the reset of a packet that it bridges without undoing NAT.
+    `ct state new ct status dnat oifname "${rules.bridge}" reject with icmpx type admin-prohibited`,
     "meta l4proto tcp reject with tcp reset",
     "reject with icmpx type admin-prohibited",
   ];

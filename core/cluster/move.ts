@@ -15,7 +15,13 @@ export type MoveStep = (typeof MOVE_STEPS)[number];
  * a VM's record and reservation with its address. `no-follow`: it fetches no address for a MAC. `lost-blocks`: it reports the
  * blocks that a restored store has lost. `policies`: it enforces the VMs' network policies.
  */
-export type Feature = "routed-moves" | "checked-moves" | "vm-records" | "no-follow" | "lost-blocks" | "policies";
+export type Feature =
+  | "routed-moves"
+  | "checked-moves"
+  | "vm-records"
+  | "no-follow"
+  | "lost-blocks"
+  | "policies";
 
 /** A machine under its name. */
 export interface Member {

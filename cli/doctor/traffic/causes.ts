@@ -52,8 +52,13 @@ const ruleText = ({ table, chain, rule }: TracedRule): string =>
   `table ${table}, chain ${chain}: ${rule}`;
 
 /** The policy whose chain of that kind holds the rule. */
-export const policyOf = ({ table, chain }: TracedRule, kind: "refuse" | "resolve"): string | undefined =>
-  table === "inet cocoon-net-policy" && chain.startsWith(`${kind}_`) ? chain.slice(kind.length + 1) : undefined;
+export const policyOf = (
+  { table, chain }: TracedRule,
+  kind: "refuse" | "resolve",
+): string | undefined =>
+  table === "inet cocoon-net-policy" && chain.startsWith(`${kind}_`)
+    ? chain.slice(kind.length + 1)
+    : undefined;
 
 const foreignRules = ({ rules }: Journey): readonly TracedRule[] =>
   rules.filter(({ chain, table }) => !/cocoon-net/i.test(table + chain));

@@ -164,16 +164,20 @@ test.each([
     if (round > 0) {
       await site.reload({ ...settings, "vm-policy": byDefault, policies });
       // The call returns when the kernel has the reloaded rules.
-      await site.node.broker.ask("PUT", "/v1/vms/idle", { macs: ["52:54:00:00:00:99"], policy: "a" });
+      await site.node.broker.ask("PUT", "/v1/vms/idle", {
+        macs: ["52:54:00:00:00:99"],
+        policy: "a",
+      });
       for (const vm of vms) await site.setPolicy(vm, own.get(vm)!);
     }
     const policyOf = (place: Place) => (place.kind === "vm" ? own.get(place) || byDefault : "open");
     const all = [...lasting, ...Array.from({ length: PROBES }, () => open(randomPath()))];
     for (const { flow } of all.slice(lasting.length)) flows.use(flow);
     // The node cannot tell who opened a connection that it has not tracked, so it drops the packets without a reset.
+    // br_netfilter sends a reset from the translated address, and the client ignores it.
     const mayBeSilent = (path: Path, at: number) =>
       at < lasting.length &&
-      !bridgeNetfilter &&
+      (!bridgeNetfilter || path.named !== undefined) &&
       path.protocol === "tcp" &&
       [path.from, path.to].every(({ kind }) => kind === "vm" || kind === "pod") &&
       !isAllowed(path, policyOf, defined);
