@@ -1,18 +1,16 @@
 // Wires the VMs' network policies. Their controller starts with the first policy, so a node without one has no rule and no work.
 
-import type { Ip } from "#core/address/address.ts";
 import type { Prefix } from "#core/address/prefix.ts";
-import { parseRoute } from "#core/dhcp-values.ts";
 import type { Lease } from "#core/ledger/lease.ts";
 import type { Change } from "#core/ledger/record.ts";
 import { isPodLease } from "#core/policy/assign.ts";
 import { OPEN, policyPart } from "#core/policy/policy.ts";
 import type { VmPolicies } from "#broker/api/vm-policy.ts";
-import { guardSets } from "#broker/node/guard-sets.ts";
 import type { PolicyController } from "#broker/policy/controller.ts";
 import { POLICY_TABLES, hasPolicyTable } from "#broker/node/policy-sets.ts";
 import { type Task, after } from "#broker/task.ts";
 import type { Host } from "./open.ts";
+import { checksMacs, routesThroughVms } from "./policy-facts.ts";
 
 export interface Policies extends VmPolicies, Task {
   /** Resolves when the kernel has the rules of every defined policy. */
@@ -84,20 +82,6 @@ export async function openPolicies(host: Host): Promise<Policies> {
       return { ...policyPart(policy), policyInForce: controller.inForceFor(lease) };
     },
   };
-}
-
-export const checksMacs = ({ config, kernel }: Host): boolean =>
-  config.guestMacCheck && kernel.sets.keys(guardSets.alive) !== undefined;
-
-/** The routes of `dhcp.routes` whose router is not the node. */
-export function routesThroughVms(host: Host): readonly { destination: Prefix; router: Ip }[] {
-  const notVms = ["0.0.0.0", ...host.blocks().map(({ gateway }) => gateway)];
-  return host.served.config.dhcpRoutes
-    .map(parseRoute)
-    .filter((route) => typeof route !== "string")
-    .flatMap(({ destination, router }) =>
-      router === undefined || notVms.includes(router) ? [] : { destination, router },
-    );
 }
 
 const namesPolicy = (change: Change): boolean =>

@@ -18,7 +18,7 @@ import { readHostResolvers } from "#broker/setup/host-resolvers.ts";
 import { vpcCidrsOf } from "#broker/setup/recorded-uplinks.ts";
 import { registerRefusals } from "#broker/telemetry/policy-metrics.ts";
 import type { Host } from "./open.ts";
-import { checksMacs, routesThroughVms } from "./policies.ts";
+import { checksMacs, routesThroughVms } from "./policy-facts.ts";
 
 /** `clusterRanges` gives the guests' ranges and the addresses of the other nodes. */
 export function wirePolicyController(

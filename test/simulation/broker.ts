@@ -24,6 +24,7 @@ import type { PoolFile } from "#state/pool-file.ts";
 import type { bootKernel } from "#test/kit/fake-bridge.ts";
 import { type MemoryDisk, openMemoryStore } from "#test/kit/memory-store.ts";
 import { quietTelemetry, servicesOn } from "#test/kit/services-on.ts";
+import { usualPolicies } from "#test/kit/usual-policies.ts";
 import { writeSlowly } from "./edges.ts";
 import { sleep, time } from "./time.ts";
 
@@ -123,6 +124,7 @@ export async function startBroker(machine: BrokerHost) {
       telemetry,
       link: machine.link(),
       problems: async () => [],
+      policies: usualPolicies,
       ports: movePorts(services, kernel.calls, telemetry.log),
       site: async () => siteOfPool(pool),
       peers: {
