@@ -50,6 +50,8 @@ const SAMPLES = [
   "etcd://x:1",
   "https://x",
   "150=ip:10.9.0.9",
+  "public",
+  '{"build": {"out": ["dns"]}}',
 ];
 const load = (environment: Record<string, string>) =>
   loadConfig({ environment, readFile: () => undefined, hostName: "one" });
