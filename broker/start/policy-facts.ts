@@ -19,4 +19,3 @@ export function routesThroughVms(host: Host): readonly { destination: Prefix; ro
       router === undefined || notVms.includes(router) ? [] : { destination, router },
     );
 }
-
