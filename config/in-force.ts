@@ -211,8 +211,8 @@ function isSame(name: SettingName, config: Config, recorded: unknown, pool: Pool
   // make-default: false only means that cocoon-net displaces no other network.
   if (name === "makeDefault") return given === false;
   if (typeof given === "number") return Math.min(given, usableSize(pool)) === recorded;
-  const prefix = parsePrefix(String(given));
-  return (parseIp(String(given)) ?? (prefix && formatPrefix(prefix))) === recorded;
+  const prefix = parsePrefix(valueInWords(given));
+  return (parseIp(valueInWords(given)) ?? (prefix && formatPrefix(prefix))) === recorded;
 }
 
 function differing(name: SettingName, pool: PoolFile, facts: { key: string; why: string }): Report {
