@@ -30,7 +30,7 @@ export const clusterSettings = {
   warmAddresses: setting("number", "warm-addresses", z._default(wholeNumber(1, 1_024), 6), {
     placeholder: "count",
     meaning:
-      "A node with --pool-size auto takes more addresses when fewer than this are free (docs/cluster.md).",
+      "A node with --pool-size auto takes more addresses when fewer than this are available (docs/cluster.md).",
     usedBy: ["daemon"],
   }),
   reclaimer: setting("switch", "reclaimer", offByDefault, {

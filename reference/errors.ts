@@ -24,7 +24,7 @@ const EXPLAINED: Readonly<Record<ErrorCode, readonly [meaning: string, next: str
     "Install matching versions; `cocoon-net doctor` lists the plugins'.",
   ],
   "pool-exhausted": [
-    "The pool has no free or cooling address.",
+    "The pool has no available address: none is free, cooling or leased to a VM that is gone.",
     "`cocoon-net status` names the command that enlarges the pool.",
   ],
   "address-unavailable": [

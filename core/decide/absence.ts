@@ -44,7 +44,9 @@ export function decideAbsences(
   { now }: DecisionTime,
 ): Decision<void> {
   const draft = new Draft(ledger);
-  for (const mac of macs)
+  const departedAt = (mac: Mac): Millis => ledger.ports.placement(mac)?.departedAt ?? 0;
+  // In this order, the ledger need not sort its gone VMs again.
+  for (const mac of [...macs].sort((one, other) => departedAt(one) - departedAt(other)))
     for (const lease of ledger.heldByGuest(mac)) {
       if (!isOutdated(ledger, lease)) continue;
       const { absence: _recorded, endsWithPort, ...rest } = lease;
