@@ -93,7 +93,9 @@ function importEntry(importing: Importing, entry: MirrorEntry): string {
       : `${entry.ip} is listed for ${entry.mac} but belongs to ${ownerInWords(lease.owner)}`;
   if (isOfGuest(lease) && lease.owner.mac === entry.mac) {
     const until = guestsEnd(entry.expiry);
-    if (until > lease.until) draft.put({ ...lease, until });
+    // The VM has renewed its lease, so it has returned.
+    const { absence: _absence, ...renewed } = lease;
+    if (until > lease.until) draft.put({ ...renewed, until });
     return "known";
   }
   return quarantine(importing, entry);

@@ -6,7 +6,13 @@ import { promisify } from "node:util";
 import { messageTypes } from "#broker/dhcp/message.ts";
 import { options, readOption } from "#broker/dhcp/options.ts";
 import { decodePacket } from "#broker/dhcp/packet.ts";
-import { type Mac, ip as toIp, ipv4FromUint, ipv4ToUint, macToBytes } from "#core/address/address.ts";
+import {
+  type Mac,
+  ip as toIp,
+  ipv4FromUint,
+  ipv4ToUint,
+  macToBytes,
+} from "#core/address/address.ts";
 import { type ClientPacket, clientPacket } from "#test/kit/client-packet.ts";
 import { replyIn, requestFrame } from "#test/kit/dhcp-wire.ts";
 import { GATEWAY } from "#test/kit/serving-node.ts";
@@ -39,7 +45,8 @@ export class Guest {
       const { type, ip } = await this.#ask({ type: "request", requested, serverId: GATEWAY });
       if (type === messageTypes.ack) return ip;
       // A broker that was killed has lost its offers.
-      if (!this.mayRetry || naks > 0) throw new Error(`${this.tap.name} got a NAK for ${requested}`);
+      if (!this.mayRetry || naks > 0)
+        throw new Error(`${this.tap.name} got a NAK for ${requested}`);
     }
   }
 
@@ -61,7 +68,10 @@ export class Guest {
       () => this.askForGateway(),
       (frame) => (frame.readUInt16BE(12) === ETH_P_ARP && frame[21] === 2 ? frame : undefined),
     );
-    const echo = Buffer.from(`${"00".repeat(12)}08004500001c0000000040010000${"00".repeat(8)}0800f7ff00000000`, "hex");
+    const echo = Buffer.from(
+      `${"00".repeat(12)}08004500001c0000000040010000${"00".repeat(8)}0800f7ff00000000`,
+      "hex",
+    );
     arp.copy(echo, 0, 22, 28);
     echo.set(macToBytes(this.mac), 6);
     arp.copy(echo, 26, 38, 42);
@@ -72,7 +82,8 @@ export class Guest {
     await this.#exchange(
       "echo reply",
       () => this.tap.send(echo),
-      (frame) => (frame.readUInt16BE(12) === 0x0800 && frame[23] === 1 && frame[34] === 0) || undefined,
+      (frame) =>
+        (frame.readUInt16BE(12) === 0x0800 && frame[23] === 1 && frame[34] === 0) || undefined,
     );
   }
 
@@ -92,12 +103,19 @@ export class Guest {
         const bytes = replyIn(frame);
         const reply = bytes && decodePacket(bytes);
         if (typeof reply !== "object" || reply.xid !== xid) return undefined;
-        return { type: readOption(reply.options, options.messageType), ip: ipv4FromUint(reply.yiaddr) };
+        return {
+          type: readOption(reply.options, options.messageType),
+          ip: ipv4FromUint(reply.yiaddr),
+        };
       },
     );
   }
 
-  async #exchange<Reply>(what: string, send: () => void, read: (frame: Buffer) => Reply | undefined) {
+  async #exchange<Reply>(
+    what: string,
+    send: () => void,
+    read: (frame: Buffer) => Reply | undefined,
+  ) {
     while (this.tap.receive() !== undefined);
     const waited = awakeTime();
     for (let next = 0; waited() < LIMIT_MS; await delay(POLL_MS)) {

@@ -35,7 +35,8 @@ export async function usageOf(node: ServingNode) {
     const found = await stat(join(node.paths.state, name)).catch(() => undefined);
     bytes[name.startsWith("history") ? "history" : "other"] += found?.isFile() ? found.size : 0;
   }
-  const lines = async (...command: string[]) => (await node.namespace.exec(command)).split(/[\n,]/).length;
+  const lines = async (...command: string[]) =>
+    (await node.namespace.exec(command)).split(/[\n,]/).length;
   return {
     memoryKib: Number(/RssAnon:\s+(\d+)/.exec(status)?.[1]),
     descriptors: (await readdir(`${process}/fd`)).length,

@@ -83,7 +83,8 @@ export class ShortLivedVms implements AsyncDisposable {
     const ran = [...this.#running];
     await this[Symbol.asyncDispose]();
     const until = performance.now() + RETURN_TIME;
-    for (const [ip, earlier] of this.#lost) if (earlier > performance.now()) this.#lost.set(ip, until);
+    for (const [ip, earlier] of this.#lost)
+      if (earlier > performance.now()) this.#lost.set(ip, until);
     for (const { guest } of ran) this.#lost.set(guest.ip, until);
     await reboot(this.#node);
     await this.#startBatch(BATCH);
@@ -133,7 +134,8 @@ export class ShortLivedVms implements AsyncDisposable {
       vm.guest.mayRetry = false;
       this.counts[isAttached ? "attached" : "dhcp"]++;
     });
-    for (const one of await Promise.allSettled(starts)) if (one.status === "rejected") throw one.reason;
+    for (const one of await Promise.allSettled(starts))
+      if (one.status === "rejected") throw one.reason;
   }
 
   async #connect(vm: Vm, parent?: Guest, outage?: Promise<void>): Promise<void> {
@@ -159,7 +161,8 @@ export class ShortLivedVms implements AsyncDisposable {
   }
 
   async #attach({ name, guest }: Vm, outage?: Promise<void>): Promise<string> {
-    const put = () => this.#node.broker.ask("PUT", `/v1/vms/${name}/ports/${name}`, { mac: guest.mac });
+    const put = () =>
+      this.#node.broker.ask("PUT", `/v1/vms/${name}/ports/${name}`, { mac: guest.mac });
     const { status, body } = await put().catch((thrown: unknown) => {
       if (outage === undefined) throw thrown;
       return outage.then(put);
@@ -196,4 +199,6 @@ export const warningsOf = (node: ServingNode): readonly string[] =>
   node.broker
     .logs()
     .split("\n")
-    .filter((line) => /"level":"(warn|error)"/.test(line) && !/"(port.dropped|dhcp.refused)"/.test(line));
+    .filter(
+      (line) => /"level":"(warn|error)"/.test(line) && !/"(port.dropped|dhcp.refused)"/.test(line),
+    );
