@@ -1,6 +1,6 @@
 // Serves a VM's DHCP request: finds its sender, asks core/decide/vm.ts, and submits the decision to the writer.
 
-import type { Ip, Mac } from "#core/address/address.ts";
+import type { Mac } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
 import { DeclineCounts } from "#core/bridge/decline-counts.ts";
 import { AddressRefused } from "#core/decide/attach-refusals.ts";
@@ -9,6 +9,7 @@ import { applicantOf, awaitsNamedVm, isKnownMac } from "#core/decide/guest-addre
 import {
   type Reuse,
   decideReuse,
+  fullSets,
   reuseAddress,
   reuseInPool,
   reuseReserved,
@@ -175,15 +176,15 @@ export class Vms implements VmLeasing {
 
   /** Ends a gone VM's lease for a request that was refused because of it. Returns whether the caller should try again. */
   async makeRoom(pool: Pool, refusal: BrokerError): Promise<boolean> {
-    if (refusal instanceof AddressRefused) return this.reuseOne(pool, refusal.ip);
-    return refusal.code === "pool-exhausted" && this.reuseOne(pool);
-  }
-
-  /** Frees `ip`, or else one address of a full pool, if its VM is gone. Returns whether the caller should try again. */
-  async reuseOne(pool: Pool, ip?: Ip): Promise<boolean> {
     const { ledger } = this.#options.leasing;
-    const reuse = ip === undefined ? reuseInPool(ledger, pool) : reuseAddress(ledger, pool, ip);
-    return reuse !== undefined && this.#reuse(reuse);
+    if (refusal instanceof AddressRefused) {
+      const named = reuseAddress(ledger, pool, refusal.ip);
+      return named !== undefined && this.#reuse(named);
+    }
+    if (refusal.code !== "pool-exhausted") return false;
+    const reuse = reuseInPool(ledger, pool);
+    // A later decision of the refusal's commit may have freed an address.
+    return (reuse !== undefined && (await this.#reuse(reuse))) || fullSets(ledger, pool).length === 0;
   }
 
   /** The lease that `attach` has made durable. It lasts as long as the port, so DHCP has nothing to write. */

@@ -27,9 +27,13 @@ interface PoolReuse {
 /** Says which lease may end. The lease itself is chosen at the commit, because its VM may return until then. */
 export type Reuse = PoolReuse | { readonly applicant: Applicant };
 
+/** The range sets without a free or cooling address. */
+export const fullSets = (ledger: Ledger, pool: Pool): readonly RangeSet[] =>
+  pool.sets.filter((_, set) => chooseAddress(ledger, pool, set, []) === undefined);
+
 /** Undefined while the pool has a free or cooling address, and if no lease may end. */
 export function reuseInPool(ledger: Ledger, pool: Pool): Reuse | undefined {
-  const full = pool.sets.filter((_, set) => chooseAddress(ledger, pool, set, []) === undefined);
+  const full = fullSets(ledger, pool);
   const ranges = full.length === 1 ? full[0] : undefined;
   // A probe is about to free its address. The last leases of a pool do not end for that.
   if (ranges === undefined || (ledger.countProbes() > 0 && !hasSpare(ledger, pool)))

@@ -38,6 +38,7 @@ async function nodeWith(count: number, settings: Partial<typeof defaults> = {}) 
   const node = {
     host,
     warnings,
+    ports,
     broker: await start(),
     lease: (last: number) => node.broker.leasing.ledger.lease(at(last)),
     available: () => poolView(node.broker.leasing.ledger, host.pool).available,
@@ -175,6 +176,16 @@ test("a reservation and a pod can name the address of a gone VM, but not of a ru
   expect(await reserve(2)).toMatchObject({ code: "address-unavailable" });
   expect(node.lease(2)?.state).toBe("leased");
   expect(await node.addPod([at(2)])).toMatchObject({ leases: [{ ip: at(2) }] });
+});
+
+test("a request is not refused when another frees an address in the same commit", async () => {
+  const node = await nodeWith(5);
+  await node.unplug(1);
+  const [added] = await Promise.all([
+    node.addPod(),
+    Promise.resolve().then(() => node.broker.dhcp.release({ mac: mac(2), ip: at(3) }, node.ports.get(2))),
+  ]);
+  expect(added).toMatchObject({ leases: [{ ip: at(3) }] });
 });
 
 test("a VM's second MAC takes a gone VM's address, but not from the last tenth", async () => {
