@@ -184,7 +184,9 @@ export class Vms implements VmLeasing {
     if (refusal.code !== "pool-exhausted") return false;
     const reuse = reuseInPool(ledger, pool);
     // A later decision of the refusal's commit may have freed an address.
-    return (reuse !== undefined && (await this.#reuse(reuse))) || fullSets(ledger, pool).length === 0;
+    return (
+      (reuse !== undefined && (await this.#reuse(reuse))) || fullSets(ledger, pool).length === 0
+    );
   }
 
   /** The lease that `attach` has made durable. It lasts as long as the port, so DHCP has nothing to write. */

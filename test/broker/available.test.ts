@@ -183,7 +183,9 @@ test("a request is not refused when another frees an address in the same commit"
   await node.unplug(1);
   const [added] = await Promise.all([
     node.addPod(),
-    Promise.resolve().then(() => node.broker.dhcp.release({ mac: mac(2), ip: at(3) }, node.ports.get(2))),
+    Promise.resolve().then(() =>
+      node.broker.dhcp.release({ mac: mac(2), ip: at(3) }, node.ports.get(2)),
+    ),
   ]);
   expect(added).toMatchObject({ leases: [{ ip: at(3) }] });
 });

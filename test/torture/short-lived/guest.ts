@@ -97,7 +97,7 @@ export class Guest {
     const xid = ++transactions;
     const request = requestFrame(mac, clientPacket({ ...packet, mac, xid }));
     return this.#exchange(
-      `answer to its ${packet.type}`,
+      `answer to its ${String(packet.type)}`,
       () => this.tap.send(request),
       (frame) => {
         const bytes = replyIn(frame);
