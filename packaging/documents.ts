@@ -23,15 +23,17 @@ export function writeDocuments(): void {
     const content = readFileSync(join(ROOT, source));
     // docs/ and packaging/ become one folder, and the links between them follow.
     const name = source.replace(/^(docs|packaging)\//, "");
-    const isPage = /^[^/]+\.md$/.test(name);
-    put(
-      join(folder, name),
-      isPage ? content.toString().replaceAll(/\]\((\.\.\/)?(docs\/|packaging\/)?/g, "](") : content,
-      0o644,
-    );
+    const isPage = /^(reference\/)?[^/]+\.md$/.test(name);
+    put(join(folder, name), isPage ? withFlatLinks(name, content.toString()) : content, 0o644);
   }
   execFileSync(process.execPath, [join(ROOT, "reference/shared-files.ts"), SHARE], {
     env: { NODE_COMPILE_CACHE: join(ROOT, "node_modules/.cache/node") },
     stdio: "inherit",
   });
+}
+
+function withFlatLinks(name: string, text: string): string {
+  return name.startsWith("reference/")
+    ? text.replaceAll(/\]\(\.\.\/\.\.\/(packaging\/)?/g, "](../")
+    : text.replaceAll(/\]\((\.\.\/)?(docs\/|packaging\/)?/g, "](");
 }

@@ -18,6 +18,7 @@ const files = {
 };
 
 const page = await readFile(new URL("../../docs/containers.md", import.meta.url), "utf8");
+const reference = await readFile(new URL("../../docs/reference/cni.md", import.meta.url), "utf8");
 const examples = blocks.map((block) => block.split("\n"));
 
 test.each(examples.map((lines) => [lines[0], lines] as const))("%s", async (_title, lines) => {
@@ -72,7 +73,9 @@ test("every key has an example", () => {
   for (const [, args = ""] of blocks.join("\n").matchAll(/CNI_ARGS=(\S+)/g))
     for (const pair of args.split(";")) used.add(pair.split("=")[0] ?? "");
   const known = [...Object.keys(ipamSchema.shape), ...Object.keys(runtimeSchema.shape)];
-  expect(known.filter((key) => !new RegExp("[`.]" + key + "[`:]").test(page))).toEqual([]);
+  expect(known.filter((key) => !new RegExp("[`.]" + key + "[`:]").test(page + reference))).toEqual(
+    [],
+  );
   known.push(...Object.keys(argsKeys), "socket", "spool");
   expect(known.filter((key) => !used.has(key))).toEqual([]);
 });

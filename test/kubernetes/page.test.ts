@@ -17,7 +17,11 @@ const pattern = (text: string): RegExp =>
 
 test("the examples of docs/pools.md do what the page says", async () => {
   await using folder = await temporaryFolder();
-  const page = await readFile(join(ROOT, "docs/pools.md"), "utf8");
+  const names = ["pools", "pools-kubernetes", "pools-operate"];
+  const pages = await Promise.all(
+    names.map((name) => readFile(join(ROOT, `docs/${name}.md`), "utf8")),
+  );
+  const page = pages.join("");
   await writeFile(join(folder.path, "cocoon-net"), `#!/bin/sh\nexec ${command.join(" ")} "$@"\n`);
   await chmod(join(folder.path, "cocoon-net"), 0o755);
   await run(["ln", "-s", await kubernetesProgram("kubectl"), folder.path]);
