@@ -39,8 +39,9 @@ async function withoutRoute({ pool, links, route, usesNat, dns }: WayOut): Promi
   if (down !== undefined) return asFinding(CHECK, { ...down, what: NO_WAY_OUT });
   const fault = await routeFault(route);
   const unrouted = dns.filter(({ outcome }) => outcome === "unrouted");
-  // A node without a default route may be meant so, unless its guests need that route for DNS.
+  // A node without a default route may be meant so, unless it has an uplink and its guests need that route for DNS.
   const isNeeded =
+    pool.primaryNIC !== "" &&
     dns.every(({ outcome }) => outcome !== "works") &&
     unrouted.some((one) => usesNat || isChosen(one));
   const isSysctl = fault.commands.length > 0;

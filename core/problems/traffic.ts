@@ -244,6 +244,11 @@ export const TRAFFIC_PROBLEMS = {
     advice:
       "check that the guest's default route leads to {gateway}; its firewall may also admit only its own subnet",
   },
+  "path/guest-inside": {
+    ...FAILS,
+    why: "it ends with {error}, although the path from its port works",
+    advice: "check the routes and firewall rules in the namespace {netns}",
+  },
   "path/dns-error": {
     ...FAILS,
     why: "the server answers {code}",

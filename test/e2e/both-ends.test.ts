@@ -159,7 +159,8 @@ describe("doctor --traffic SUBJECT", () => {
         `ip address add $IP/24 dev eth0; ${DEFAULT_ROUTE}`,
       ],
       [/no route there through/, "vm", "ip route del default", DEFAULT_ROUTE],
-      [/no route there through/, "pod", "ip route del default", DEFAULT_ROUTE],
+      [/no route there through|inside the container.*ENETUNREACH/, "pod", "ip route del default", DEFAULT_ROUTE],
+[/^TCP from inside the container/, ...rule("pod", "OUTPUT -p tcp --syn -j DROP")],
       [
         /not 198.51.100.10, so it has no route/,
         "vm",

@@ -1,7 +1,7 @@
 // Asks a running guest itself, by frames that go straight to its port: does it have its address, and a route to other hosts?
 
 import { interfaceIndex } from "#broker/linux/libc.ts";
-import { readLinks } from "#broker/linux/link-facts.ts";
+import { linesFrom, readLinks } from "#broker/linux/link-facts.ts";
 import { scanArp } from "#broker/linux/packets/arp-scan.ts";
 import { closeSocket, openFrameSocket } from "#broker/linux/packets/dhcp-libc.ts";
 import type { Ip, Mac } from "#core/address/address.ts";
@@ -9,8 +9,10 @@ import type { Report } from "#core/problems/row.ts";
 import { problemOf } from "#core/problems/table.ts";
 import type { Millis } from "#core/time.ts";
 import { openCapture } from "./capture.ts";
+import { type Outcome, type Remote, exchange } from "./exchange.ts";
 import { frameOf, sendFrame } from "./inject.ts";
 import { type Flow, marksOf } from "./journey.ts";
+import { openNamespace } from "./namespace.ts";
 import type { RunningGuest } from "./running-guest.ts";
 import { poll } from "./socket.ts";
 
@@ -103,4 +105,14 @@ export async function askForRoute(
     await poll(PATIENCE, isRouted);
   }
   return { far: [...far], near: [...near] };
+}
+
+/** Opens a connection in a container's namespace. Undefined where the guest's IP stack is elsewhere, as in a VM or in gVisor. */
+export async function connectFromInside({ ip, cni, port }: RunningGuest, target: Remote): Promise<Outcome | undefined> {
+  if (cni === undefined || cni.isVm) return undefined;
+  using namespace = openNamespace(cni.netns);
+  const links = await namespace.inside(() => readLinks());
+  const own = await namespace.inside(() => linesFrom("ip", "-4", "address", "show", "to", ip));
+  if (own.length === 0 || links.some(({ linkinfo }) => linkinfo?.info_kind === "tun")) return undefined;
+  return await exchange({ namespace, ip, mtu: port.mtu }, target, { protocol: "tcp" }, ATTEMPTS * PATIENCE);
 }

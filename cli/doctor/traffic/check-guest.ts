@@ -6,7 +6,7 @@ import { uplinkFault } from "#broker/linux/uplink.ts";
 import { type Ip, parseMac } from "#core/address/address.ts";
 import type { Report } from "#core/problems/row.ts";
 import { problemOf } from "#core/problems/table.ts";
-import { type Gateway, answersArp, askForRoute, silentGuest } from "./ask-guest.ts";
+import { type Gateway, answersArp, askForRoute, connectFromInside, silentGuest } from "./ask-guest.ts";
 import { filterPath, findCause, routeOf } from "./causes.ts";
 import {
   type GuestNetwork,
@@ -65,21 +65,22 @@ export async function checkGuest(
       const mss = journeyOf(seen, probe, true).seen.findLast(({ headers }) => headers.mss)?.headers
         .mss;
       const size = Math.min(bridge.mtu, (mss ?? Infinity) + HEADER_BYTES);
-      return [finding, await checkSize(sized, Math.max(size, LEAST_MTU), test)];
+      const large = await checkSize(sized, Math.max(size, LEAST_MTU), test);
+      return [finding, large, ...(await checkFromInside(test))];
     }),
   );
   const podDns = untested(
     { from: guest.ip, to: "dns" },
     "a container gets its DNS servers from its runtime; --watch shows its queries",
   );
-  return withSpareDns([...rows.flat(), ...(guest.ifname === undefined ? [] : [podDns])]);
+  return withSpareDns([...rows.flat(), ...(guest.cni?.isVm === false ? [podDns] : [])], guest);
 }
 
-/** While one server answers, the failure of another only slows the VM down. */
-function withSpareDns(rows: readonly PathFinding[]): readonly PathFinding[] {
+/** While one server answers, the failure of another only slows the VM down. A VM without DHCP may use other servers. */
+function withSpareDns(rows: readonly PathFinding[], { cni }: RunningGuest): readonly PathFinding[] {
   const hasDns = rows.some(({ to, result }) => to === "dns" && result === "passes");
   return rows.map((row) =>
-    hasDns && row.to === "dns" && row.state === "problem" ? { ...row, state: "warning" } : row,
+    row.to === "dns" && row.state === "problem" && (hasDns || (cni && row.inferred !== false)) ? { ...row, state: "warning" } : row,
   );
 }
 
@@ -103,6 +104,16 @@ async function checkRoute({ guest, network, gateway }: GuestTest): Promise<PathF
     gateway: gateway.ip,
   });
   return faultFinding(names, what, inferred(fault));
+}
+
+/** The path to the target works, so a pod that cannot connect is stopped by its own rules or routes. */
+async function checkFromInside({ guest, network }: GuestTest): Promise<readonly PathFinding[]> {
+  const outcome = network.target && (await connectFromInside(guest, network.target));
+  if (outcome === undefined) return [];
+  const [names, what] = [{ from: guest.ip, to: "target" }, "TCP from inside the container"];
+  if (outcome.error === undefined) return [pathFinding(names, "passes", what)];
+  const fault = problemOf("path/guest-inside", { error: outcome.error, netns: guest.cni?.netns ?? "" });
+  return [faultFinding(names, what, inferred(fault))];
 }
 
 /** Sends the target the largest packet that TCP would send. A router's report of a smaller MTU leads to a smaller packet. */

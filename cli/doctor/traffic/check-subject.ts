@@ -61,7 +61,7 @@ export async function checkSubject(
       dnsServers: test.dnsServers,
       hostName: /^(.*[a-z].*):\d+$/i.exec(test.to ?? "")?.[1],
       // Such a guest may have its default route on another interface.
-      hasOtherLinks: guests.length > 1 || (guest.ifname ?? "eth0") !== "eth0",
+      hasOtherLinks: guests.length > 1 || (guest.cni?.ifname ?? "eth0") !== "eth0",
     };
     findings.push(
       ...(test.watch === undefined

@@ -105,7 +105,7 @@ export function probesOf(
     probe("node", "guest", {}),
     target === undefined ? probe("guest", "outside", held) : probe("guest", "target", connection),
     ...(target === undefined && uplink !== undefined ? [probe("outside", "guest", held)] : []),
-    ...(guest.ifname === undefined ? dnsServers.slice(0, MAX_DNS_SERVERS).map(query) : []),
+    ...(guest.cni?.isVm === false ? [] : dnsServers.slice(0, MAX_DNS_SERVERS).map(query)),
     ...[probe("guest", "gateway", {}), probe("node", "guest", {})].flatMap(overIpv6),
     ...(ipv6Uplink === undefined ? [] : overIpv6(probe("guest", "outside", { isHeld: true }))),
   ];

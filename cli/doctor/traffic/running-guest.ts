@@ -9,8 +9,8 @@ export interface RunningGuest {
   readonly ip: Ip;
   readonly mac: Mac;
   readonly port: LinkFacts;
-  /** A container's name for its interface. */
-  readonly ifname?: string | undefined;
+  /** Set if the address came by CNI. Cocoon's VMs can get theirs that way too. */
+  readonly cni?: { readonly ifname: string; readonly netns: string; readonly isVm: boolean } | undefined;
 }
 
 /** Undefined if the holder has no port on this host. */
@@ -32,7 +32,9 @@ export async function findGuest(
       ? link.ifname === name
       : link.ifindex === inner.link_index && link.link_index === inner.ifindex,
   );
-  return port && mac && { ip: ip(lease.ip), mac, port, ifname: inner?.ifname };
+  const { attachment, cocoonID } = lease;
+  const cni = inner && attachment && { ifname: inner.ifname, netns: attachment.netns, isVm: cocoonID !== undefined };
+  return port && mac && { ip: ip(lease.ip), mac, port, cni };
 }
 
 async function containerLink({
