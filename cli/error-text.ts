@@ -1,6 +1,8 @@
 // How a command reports an error: as text or as JSON, and in one wording when root is missing.
 
 import { BrokerError, toBrokerError } from "#core/errors.ts";
+import type { Terminal } from "./terminal.ts";
+import { wrap } from "./wrap-text.ts";
 
 /** Read from the raw words, because a usage error leaves the command line unparsed. */
 export const wantsData = (argv: readonly string[]): boolean =>
@@ -10,6 +12,12 @@ export const wantsData = (argv: readonly string[]): boolean =>
 export function errorText({ code, message, details, hint }: BrokerError, asData: boolean): string {
   if (asData) return `${JSON.stringify({ code, message, details, hint })}\n`;
   return `cocoon-net: ${message}\n${details === "" ? "" : `  ${details}\n`}${hint === "" ? "" : `next: ${hint}\n`}`;
+}
+
+/** Breaks the message between words. The details and the hint keep their lines, because they may hold commands. */
+export function errorOnTerminal(error: BrokerError, terminal: Terminal): string {
+  const [first = "", ...rest] = errorText(error, false).split("\n");
+  return [wrap(first, 0, terminal), ...rest].join("\n");
 }
 
 export function errorForUser(thrown: unknown): BrokerError {

@@ -7,7 +7,7 @@ import { statusCommand } from "#cli/commands/status.ts";
 import { logsToJournal } from "#config/journal-stream.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { Context } from "./context.ts";
-import { errorForUser, errorText, wantsData } from "./error-text.ts";
+import { errorForUser, errorOnTerminal, errorText, wantsData } from "./error-text.ts";
 import { EXIT_OK, EXIT_USAGE, exitCodeOf } from "./exit-codes.ts";
 import { everyCommand, fullName } from "./named-command.ts";
 import { withoutSwitchValues } from "./switch-values.ts";
@@ -30,7 +30,8 @@ export async function runCommandLine(argv: readonly string[], context: Context):
       return;
     }
     const error = withTwin(errorForUser(thrown), argv.slice(2));
-    const text = errorText(error, asData);
+    const isPlain = asData || context.terminal.screen === undefined;
+    const text = isPlain ? errorText(error, asData) : errorOnTerminal(error, context.terminal);
     // `journalctl -p err` must show why a service did not start.
     context.terminal.err(logsToJournal() ? text.replaceAll(/^(?=.)/gm, "<3>") : text);
     context.exit(exitCodeOf[error.code]);

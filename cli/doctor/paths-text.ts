@@ -26,11 +26,7 @@ export function pathsInWords(
       return `${lead}${wrap(cells.at(-1) ?? "", lead.length, terminal)}\n`;
     })
     .join("");
-  // Rows of one pair mostly differ in their protocol alone.
-  const pairs = Map.groupBy(findings, ({ check }) => check).values();
-  const shown = wide
-    ? findings
-    : [...pairs].flatMap((some) => some.find(({ state }) => state !== "ok") ?? some.slice(-1));
+  const shown = wide ? findings : tellingPaths(findings);
   const steps = shown.map((finding) => stepsInWords(finding, terminal)).join("");
   return (
     table +
@@ -42,6 +38,13 @@ export function pathsInWords(
       )
       .join("")
   );
+}
+
+/** The first fault of each pair, because its rows mostly differ in their protocol alone. Without a fault, the way out. */
+function tellingPaths(findings: readonly PathFinding[]): readonly PathFinding[] {
+  const faults = findings.filter(({ state, result }) => state !== "ok" || result === "blocked");
+  const shown = faults.length > 0 ? faults : findings.filter(({ to }) => to === "target" || to === "outside");
+  return [...Map.groupBy(shown, ({ check }) => check).values()].flatMap((some) => some.slice(0, 1));
 }
 
 /** One sentence. `subject` is absent for temporary guests. `isLocal`: no server beyond the node was tested. */
@@ -72,7 +75,7 @@ export function verdictOf(
         ? `${who} may have a fault on the path ${warning}`
         : isIncomplete
           ? `the test of ${who} is incomplete (${counts})`
-          : `no fault was found for ${who} (${counts})${isLocal ? "; add --to HOST:PORT to test a server too" : ""}`;
+          : `no fault was found ${isLocal && subject === undefined ? "inside" : "for"} ${who} (${counts})${isLocal ? "; add --to HOST:PORT to test a server too" : ""}`;
   return `Verdict: ${sentence}.`;
 }
 

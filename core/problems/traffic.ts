@@ -240,13 +240,13 @@ export const TRAFFIC_PROBLEMS = {
       "inside the guest, set the default route to {gateway}, and delete any other route that covers {source}",
   },
   "path/guest-route-unsure": {
-    why: "the guest answers pings from its gateway but not from {source}",
+    why: "the guest answers its gateway but not {source}",
     advice:
       "check that the guest's default route leads to {gateway}; its firewall may also admit only its own subnet",
   },
   "path/guest-inside": {
     ...FAILS,
-    why: "it ends with {error}, although the path from its port works",
+    why: "its own connection ends with {error}, although the path from its port works",
     advice: "check the routes and firewall rules in the namespace {netns}",
   },
   "path/dns-error": {

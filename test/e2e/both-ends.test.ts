@@ -221,7 +221,8 @@ describe("doctor --traffic SUBJECT", () => {
   test.each(
     everyNth<[string, ...Break]>(2, [
       ["ARP; the guest ignores pings", ...rule("vm", "INPUT -p icmp -j DROP")],
-      ["answers neither pings nor TCP", ...rule("vm", "INPUT -m conntrack --ctstate NEW -j DROP")],
+      ["its own route to other hosts", ...rule("vm", "INPUT ! -s 10.94.0.0/24 -j DROP")],
+["its own route to other hosts", ...rule("vm", "INPUT -m conntrack --ctstate NEW,INVALID -j DROP")],
       ["TCP of 1460 bytes", ...NO_PINGS],
       [
         "ping of 1300 bytes",

@@ -1,5 +1,6 @@
 // Asks a running guest itself, by frames that go straight to its port: does it have its address, and a route to other hosts?
 
+import { complement, sum } from "#broker/dhcp/checksum.ts";
 import { interfaceIndex } from "#broker/linux/libc.ts";
 import { linesFrom, readLinks } from "#broker/linux/link-facts.ts";
 import { scanArp } from "#broker/linux/packets/arp-scan.ts";
@@ -11,11 +12,13 @@ import type { Millis } from "#core/time.ts";
 import { openCapture } from "./capture.ts";
 import { type Outcome, type Remote, exchange } from "./exchange.ts";
 import { frameOf, sendFrame } from "./inject.ts";
-import { type Flow, marksOf } from "./journey.ts";
+import { type Flow, errorMark, marksOf } from "./journey.ts";
 import { openNamespace } from "./namespace.ts";
+import { BAD_HEADER, type Headers } from "./packet.ts";
 import type { RunningGuest } from "./running-guest.ts";
 import { poll } from "./socket.ts";
 
+const ETHERNET_BYTES = 14;
 const ATTEMPTS = 3;
 const PATIENCE: Millis = 500;
 /** The guest's replies to the stand-in source carry these ports. */
@@ -64,47 +67,60 @@ export async function silentGuest(port: string, ip: Ip): Promise<Report> {
 export const routeReplies = (source: Ip): readonly string[] => [
   `ip daddr ${source} icmp id ${PORTS.far}`,
   `ip daddr ${source} tcp dport ${PORTS.far}`,
+  // An ICMP error quotes the identification at byte 32.
+  `ip daddr ${source} ip protocol icmp @nh,256,16 ${PORTS.far}`,
 ];
 
+/** `unsure`: only the gateway gets an answer, which the guest's firewall may explain too. */
+type RouteAnswer = "routed" | "unrouted" | "unsure" | "silent";
+
 /**
- * Sends a ping and a TCP SYN from a far address, and the same from the gateway. A guest that answers only the gateway has no route
- * to that address. Returns the protocols that were answered.
+ * Sends the same packets from a far address and from the gateway. A guest that answers only the gateway has no route to that address.
+ * A firewall may drop the ping and the SYN, but an IP stack reports an invalid option before its firewall runs (RFC 1122 3.2.2.5).
  */
-export async function askForRoute(
-  guest: RunningGuest,
-  gateway: Gateway,
-  source: Ip,
-): Promise<Readonly<Record<keyof typeof PORTS, readonly string[]>>> {
-  const flows = (
-    [
-      [source, PORTS.far],
-      [gateway.ip, PORTS.near],
-    ] as const
-  ).flatMap(([ip, port]) =>
-    ["icmp", "tcp"].map((protocol): Flow => ({
+export async function askForRoute(guest: RunningGuest, gateway: Gateway, source: Ip): Promise<RouteAnswer> {
+  const flowsFrom = (ip: Ip, port: number): readonly Flow[] =>
+    ["icmp", "tcp"].map((protocol) => ({
       from: { kind: "remote", ip },
       to: { kind: "guest", ip: guest.ip },
       protocol,
       port,
       serverPort: port,
-    })),
-  );
-  using capture = openCapture(flows.flatMap(marksOf));
+    }));
+  const flows = [...flowsFrom(source, PORTS.far), ...flowsFrom(gateway.ip, PORTS.near)];
+  const frames = flows.flatMap((flow) => {
+    const frame = frameOf(flow, gateway.mac, guest.mac);
+    return flow.protocol === "tcp" ? [frame, withInvalidOption(frame)] : [frame];
+  });
+  using capture = openCapture([...flows.flatMap(marksOf), ...flows.map(errorMark)]);
   using opened = new DisposableStack();
   const fd = opened.adopt(openFrameSocket(), closeSocket);
-  const [far, near] = [new Set<string>(), new Set<string>()];
+  const answers: Headers[] = [];
+  const answersTo = (port: number): readonly Headers[] =>
+    answers.filter(({ report, destinationPort }) => (report?.id ?? destinationPort) === port);
   const isRouted = (): true | undefined => {
     for (const { link, isLeaving, headers } of capture.read())
-      if (link === guest.port.ifindex && !isLeaving && headers.source === guest.ip)
-        ({ [PORTS.far]: far, [PORTS.near]: near })[headers.destinationPort]?.add(headers.protocol);
-    return far.size > 0 || undefined;
+      if (link === guest.port.ifindex && !isLeaving && headers.source === guest.ip) answers.push(headers);
+    return answersTo(PORTS.far).length > 0 || undefined;
   };
-  for (let attempt = 0; attempt < ATTEMPTS && isRouted() === undefined; attempt++) {
-    for (const flow of flows)
-      sendFrame(fd, guest.port.ifindex, frameOf(flow, gateway.mac, guest.mac));
-    await poll(PATIENCE, isRouted);
+  for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+    for (const frame of frames) sendFrame(fd, guest.port.ifindex, frame);
+    if (await poll(PATIENCE, isRouted)) return "routed";
   }
-  return { far: [...far], near: [...near] };
+  const near = answersTo(PORTS.near);
+  if (near.some(({ report }) => report?.meaning === BAD_HEADER)) return "unrouted";
+  return near.length > 0 ? "unsure" : "silent";
+}
+
+/** The first four bytes after the IP header become a Record Route option that is too short. */
+function withInvalidOption(original: Buffer): Buffer {
+  const frame = Buffer.from(original);
+  const header = frame.subarray(ETHERNET_BYTES, ETHERNET_BYTES + 24);
+  header.set([0x46]);
+  header.set([7, 1, 0, 0], 20);
+  header.writeUInt16BE(0, 10);
+  header.writeUInt16BE(complement(sum(header, 0, header.length, 0)), 10);
+  return frame;
 }
 
 /** Opens a connection in a container's namespace. Undefined where the guest's IP stack is elsewhere, as in a VM or in gVisor. */

@@ -93,12 +93,12 @@ async function checkRoute({ guest, network, gateway }: GuestTest): Promise<PathF
   const source = target !== undefined && exit && exit !== bridge.ifname ? target.ip : OUTSIDE;
   const names = { from: guest.ip, to: "gateway" };
   const what = "its own route";
-  const { far, near } = await askForRoute(guest, gateway, source);
-  if (far.length > 0) return pathFinding(names, "passes", `${what} to other hosts`);
-  if (near.length === 0) return untested(names, `${what}: the guest answers neither pings nor TCP`);
+  const answer = await askForRoute(guest, gateway, source);
+  if (answer === "routed") return pathFinding(names, "passes", `${what} to other hosts`);
+  if (answer === "silent") return untested(names, `${what}: the guest answers only ARP`);
   if (network.hasOtherLinks)
     return untested(names, `${what}: the guest may use another of its interfaces`);
-  const key = near.includes("tcp") ? "path/guest-route" : "path/guest-route-unsure";
+  const key = answer === "unrouted" ? "path/guest-route" : "path/guest-route-unsure";
   const fault = problemOf(key, {
     source: source === OUTSIDE ? "other hosts" : source,
     gateway: gateway.ip,

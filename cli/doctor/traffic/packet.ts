@@ -108,7 +108,8 @@ const mssIn = (tcp: Buffer): number | undefined =>
     ? tcp.readUInt16BE(22)
     : undefined;
 
-const [UNREACHABLE, TIME_EXCEEDED, TOO_LARGE] = [3, 11, 4];
+const [UNREACHABLE, TIME_EXCEEDED, PARAMETER_PROBLEM, TOO_LARGE] = [3, 11, 12, 4];
+export const BAD_HEADER = "the IP header is invalid";
 const UNREACHABLE_CODES = [
   "it has no route there",
   "that host does not answer",
@@ -119,8 +120,9 @@ const UNREACHABLE_CODES = [
 
 function errorIn(icmp: Buffer, sender: string): IcmpError | undefined {
   const [type, code = 0] = icmp;
-  if (type !== UNREACHABLE && type !== TIME_EXCEEDED) return undefined;
+  if (type !== UNREACHABLE && type !== TIME_EXCEEDED && type !== PARAMETER_PROBLEM) return undefined;
   const id = icmp.readUInt16BE(12);
+  if (type === PARAMETER_PROBLEM) return { sender, id, meaning: BAD_HEADER };
   if (type === TIME_EXCEEDED)
     return { sender, id, meaning: "the TTL ran out, as in a routing loop" };
   const meaning = UNREACHABLE_CODES[code] ?? "a firewall or a routing rule prohibits it";
