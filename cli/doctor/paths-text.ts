@@ -43,7 +43,8 @@ export function pathsInWords(
 /** The first fault of each pair, because its rows mostly differ in their protocol alone. Without a fault, the way out. */
 function tellingPaths(findings: readonly PathFinding[]): readonly PathFinding[] {
   const faults = findings.filter(({ state, result }) => state !== "ok" || result === "blocked");
-  const shown = faults.length > 0 ? faults : findings.filter(({ to }) => to === "target" || to === "outside");
+  const shown =
+    faults.length > 0 ? faults : findings.filter(({ to }) => to === "target" || to === "outside");
   return [...Map.groupBy(shown, ({ check }) => check).values()].flatMap((some) => some.slice(0, 1));
 }
 

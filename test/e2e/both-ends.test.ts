@@ -159,8 +159,13 @@ describe("doctor --traffic SUBJECT", () => {
         `ip address add $IP/24 dev eth0; ${DEFAULT_ROUTE}`,
       ],
       [/no route there through/, "vm", "ip route del default", DEFAULT_ROUTE],
-      [/no route there through|inside the container.*ENETUNREACH/, "pod", "ip route del default", DEFAULT_ROUTE],
-[/^TCP from inside the container/, ...rule("pod", "OUTPUT -p tcp --syn -j DROP")],
+      [
+        /no route there through|inside the container.*ENETUNREACH/,
+        "pod",
+        "ip route del default",
+        DEFAULT_ROUTE,
+      ],
+      [/^TCP from inside the container/, ...rule("pod", "OUTPUT -p tcp --syn -j DROP")],
       [
         /not 198.51.100.10, so it has no route/,
         "vm",
@@ -222,7 +227,10 @@ describe("doctor --traffic SUBJECT", () => {
     everyNth<[string, ...Break]>(2, [
       ["ARP; the guest ignores pings", ...rule("vm", "INPUT -p icmp -j DROP")],
       ["its own route to other hosts", ...rule("vm", "INPUT ! -s 10.94.0.0/24 -j DROP")],
-["its own route to other hosts", ...rule("vm", "INPUT -m conntrack --ctstate NEW,INVALID -j DROP")],
+      [
+        "its own route to other hosts",
+        ...rule("vm", "INPUT -m conntrack --ctstate NEW,INVALID -j DROP"),
+      ],
       ["TCP of 1460 bytes", ...NO_PINGS],
       [
         "ping of 1300 bytes",

@@ -78,7 +78,11 @@ type RouteAnswer = "routed" | "unrouted" | "unsure" | "silent";
  * Sends the same packets from a far address and from the gateway. A guest that answers only the gateway has no route to that address.
  * A firewall may drop the ping and the SYN, but an IP stack reports an invalid option before its firewall runs (RFC 1122 3.2.2.5).
  */
-export async function askForRoute(guest: RunningGuest, gateway: Gateway, source: Ip): Promise<RouteAnswer> {
+export async function askForRoute(
+  guest: RunningGuest,
+  gateway: Gateway,
+  source: Ip,
+): Promise<RouteAnswer> {
   const flowsFrom = (ip: Ip, port: number): readonly Flow[] =>
     ["icmp", "tcp"].map((protocol) => ({
       from: { kind: "remote", ip },
@@ -100,7 +104,8 @@ export async function askForRoute(guest: RunningGuest, gateway: Gateway, source:
     answers.filter(({ report, destinationPort }) => (report?.id ?? destinationPort) === port);
   const isRouted = (): true | undefined => {
     for (const { link, isLeaving, headers } of capture.read())
-      if (link === guest.port.ifindex && !isLeaving && headers.source === guest.ip) answers.push(headers);
+      if (link === guest.port.ifindex && !isLeaving && headers.source === guest.ip)
+        answers.push(headers);
     return answersTo(PORTS.far).length > 0 || undefined;
   };
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
@@ -124,11 +129,20 @@ function withInvalidOption(original: Buffer): Buffer {
 }
 
 /** Opens a connection in a container's namespace. Undefined where the guest's IP stack is elsewhere, as in a VM or in gVisor. */
-export async function connectFromInside({ ip, cni, port }: RunningGuest, target: Remote): Promise<Outcome | undefined> {
+export async function connectFromInside(
+  { ip, cni, port }: RunningGuest,
+  target: Remote,
+): Promise<Outcome | undefined> {
   if (cni === undefined || cni.isVm) return undefined;
   using namespace = openNamespace(cni.netns);
   const links = await namespace.inside(() => readLinks());
   const own = await namespace.inside(() => linesFrom("ip", "-4", "address", "show", "to", ip));
-  if (own.length === 0 || links.some(({ linkinfo }) => linkinfo?.info_kind === "tun")) return undefined;
-  return await exchange({ namespace, ip, mtu: port.mtu }, target, { protocol: "tcp" }, ATTEMPTS * PATIENCE);
+  if (own.length === 0 || links.some(({ linkinfo }) => linkinfo?.info_kind === "tun"))
+    return undefined;
+  return await exchange(
+    { namespace, ip, mtu: port.mtu },
+    target,
+    { protocol: "tcp" },
+    ATTEMPTS * PATIENCE,
+  );
 }

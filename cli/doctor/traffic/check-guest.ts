@@ -6,7 +6,13 @@ import { uplinkFault } from "#broker/linux/uplink.ts";
 import { type Ip, parseMac } from "#core/address/address.ts";
 import type { Report } from "#core/problems/row.ts";
 import { problemOf } from "#core/problems/table.ts";
-import { type Gateway, answersArp, askForRoute, connectFromInside, silentGuest } from "./ask-guest.ts";
+import {
+  type Gateway,
+  answersArp,
+  askForRoute,
+  connectFromInside,
+  silentGuest,
+} from "./ask-guest.ts";
 import { filterPath, findCause, routeOf } from "./causes.ts";
 import {
   type GuestNetwork,
@@ -80,7 +86,9 @@ export async function checkGuest(
 function withSpareDns(rows: readonly PathFinding[], { cni }: RunningGuest): readonly PathFinding[] {
   const hasDns = rows.some(({ to, result }) => to === "dns" && result === "passes");
   return rows.map((row) =>
-    row.to === "dns" && row.state === "problem" && (hasDns || (cni && row.inferred !== false)) ? { ...row, state: "warning" } : row,
+    row.to === "dns" && row.state === "problem" && (hasDns || (cni && row.inferred !== false))
+      ? { ...row, state: "warning" }
+      : row,
   );
 }
 
@@ -112,7 +120,10 @@ async function checkFromInside({ guest, network }: GuestTest): Promise<readonly 
   if (outcome === undefined) return [];
   const [names, what] = [{ from: guest.ip, to: "target" }, "TCP from inside the container"];
   if (outcome.error === undefined) return [pathFinding(names, "passes", what)];
-  const fault = problemOf("path/guest-inside", { error: outcome.error, netns: guest.cni?.netns ?? "" });
+  const fault = problemOf("path/guest-inside", {
+    error: outcome.error,
+    netns: guest.cni?.netns ?? "",
+  });
   return [faultFinding(names, what, inferred(fault))];
 }
 

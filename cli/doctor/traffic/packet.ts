@@ -120,7 +120,8 @@ const UNREACHABLE_CODES = [
 
 function errorIn(icmp: Buffer, sender: string): IcmpError | undefined {
   const [type, code = 0] = icmp;
-  if (type !== UNREACHABLE && type !== TIME_EXCEEDED && type !== PARAMETER_PROBLEM) return undefined;
+  if (type !== UNREACHABLE && type !== TIME_EXCEEDED && type !== PARAMETER_PROBLEM)
+    return undefined;
   const id = icmp.readUInt16BE(12);
   if (type === PARAMETER_PROBLEM) return { sender, id, meaning: BAD_HEADER };
   if (type === TIME_EXCEEDED)

@@ -10,7 +10,9 @@ export interface RunningGuest {
   readonly mac: Mac;
   readonly port: LinkFacts;
   /** Set if the address came by CNI. Cocoon's VMs can get theirs that way too. */
-  readonly cni?: { readonly ifname: string; readonly netns: string; readonly isVm: boolean } | undefined;
+  readonly cni?:
+    | { readonly ifname: string; readonly netns: string; readonly isVm: boolean }
+    | undefined;
 }
 
 /** Undefined if the holder has no port on this host. */
@@ -33,7 +35,8 @@ export async function findGuest(
       : link.ifindex === inner.link_index && link.link_index === inner.ifindex,
   );
   const { attachment, cocoonID } = lease;
-  const cni = inner && attachment && { ifname: inner.ifname, netns: attachment.netns, isVm: cocoonID !== undefined };
+  const cni = inner &&
+    attachment && { ifname: inner.ifname, netns: attachment.netns, isVm: cocoonID !== undefined };
   return port && mac && { ip: ip(lease.ip), mac, port, cni };
 }
 

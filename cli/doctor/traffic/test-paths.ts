@@ -81,7 +81,8 @@ async function test(path: Path, settings: BlockingSettings): Promise<PathFinding
       : isConnected &&
         isClosedNodePort(path, settings) && { passed: "TCP", flag: "--drop-node-access" };
   if (leaked !== false) return faultFinding(path, "", problemOf("path/leak", leaked), "leaks");
-  const omitted = outcomes.length < sent.length ? "; it ignores pings, so large packets were not tested" : "";
+  const omitted =
+    outcomes.length < sent.length ? "; it ignores pings, so large packets were not tested" : "";
   if (failed === undefined) return pathFinding(path, "passes", passed + omitted);
   return block !== undefined && passed === ""
     ? pathFinding(path, "blocked", `by ${block.flag}`)
