@@ -145,6 +145,8 @@ export interface Arrival {
   readonly mac?: Mac | undefined;
   /** From the host or the operator, and only for the VM's first interface. */
   readonly name?: string | undefined;
+  /** `vm attach` asks, so the MAC comes from the host and is on no port yet. */
+  readonly isAttaching?: true;
   /** Set for a Cocoon VM that is attached by CNI. */
   readonly attached?: { readonly id: string; readonly requested?: Ip | undefined };
 }

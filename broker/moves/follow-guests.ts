@@ -97,7 +97,9 @@ export function createFollower(options: FollowOptions): Follower {
     if (attached !== undefined)
       return attached.requested && [attached.requested, { restarts: attached.id }];
     const left = mac && (departed.get(mac) ?? options.comingFor(mac));
-    return left && [left, { follows: mac }];
+    if (left === undefined || (vm.isAttaching && mac && options.hasAddress(mac, left)))
+      return undefined;
+    return [left, { follows: mac }];
   }
 
   function claimByName(vm: Arrival): readonly [Ip, Claim] | undefined {
@@ -148,13 +150,14 @@ export function createFollower(options: FollowOptions): Follower {
       const [ip, claim] = claimOf(vm) ?? [];
       if (ip === undefined || claim === undefined) return undefined;
       // A runtime asks once, so each of its calls gets a try.
-      if (isOwn(ip) || (attached === undefined && failedWithin(ip, GIVEN_UP))) return undefined;
+      const asksOnce = attached !== undefined || vm.isAttaching === true;
+      if (isOwn(ip) || (!asksOnce && failedWithin(ip, GIVEN_UP))) return undefined;
       if (mac !== undefined) waiting.add(mac);
-      const fetched = fetchFor(ip, claim).then((error) => {
+      const fetched = (vm.isAttaching ? start : fetchFor)(ip, claim).then((error) => {
         if (mac !== undefined) waiting.delete(mac);
         if (error !== undefined && attached?.requested !== undefined) throw notFetched(ip, error);
       });
-      return within(attached === undefined ? WAIT.dhcp : WAIT.cni, fetched, () => undefined);
+      return within(asksOnce ? WAIT.cni : WAIT.dhcp, fetched, () => undefined);
     },
   };
 }

@@ -169,6 +169,12 @@ export function movePorts(
       const port = portOf(mac);
       if (port === undefined) return false;
       if (table.isOccupied(port) && table.occupant(port)?.first !== mac) return false;
+      // An attached port has its MAC before its VM comes, and the VM may go to another node instead.
+      if (table.tiedMac(port) !== undefined)
+        return (
+          table.tiedMac(port) === mac &&
+          (isOn(port, senders.get(mac)) || kernel.learnedPort(mac) === port)
+        );
       // A pod can set any MAC.
       return bridge.containerAt(port).then(
         (lease) => lease === undefined,
