@@ -36,17 +36,17 @@ export function createLeaseExtender(
   }
   return async (signal) => {
     const { now } = leasing.moment();
+    // Its guest's renewals write nothing. With half a lease time left, the VM can still return after its port is deleted.
+    const attached = [...bridge.table.tiedMacs()].flatMap((mac) => leasing.ledger.heldByGuest(mac));
+    await extend(attached.filter(({ until }) => until - now < (seconds() * SECOND) / 2));
     for (const [ip, at] of askedAt) if (now - at >= RETRY) askedAt.delete(ip);
     const ending = new Map<Ip, GuestLease>();
-    const attached: GuestLease[] = [];
     for (const record of leasing.ledger.due(now + LEAD_TIME, 4 * SWEEP_LIMIT)) {
       if (record.kind !== "lease" || !isOfGuest(record.lease)) continue;
       const { lease } = record;
-      if (bridge.table.tiedPort(lease.mac) !== undefined) attached.push(lease);
-      else if (!askedAt.has(lease.ip) && !isProbe(lease) && bridge.isPresent(lease.mac))
+      if (!askedAt.has(lease.ip) && !isProbe(lease) && bridge.isPresent(lease.mac))
         ending.set(lease.ip, lease);
     }
-    await extend(attached);
     if (ending.size === 0 || bridge.links.bridge === undefined) return;
     for (const ip of ending.keys()) askedAt.set(ip, now);
     const inUse = new Set<GuestLease>();

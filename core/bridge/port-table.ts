@@ -95,6 +95,10 @@ export class PortTable {
     return this.#tied.get(index);
   }
 
+  tiedMacs(): Iterable<Mac> {
+    return this.#tied.values();
+  }
+
   tiedPort(mac: Mac): number | undefined {
     const port = this.#placements.get(mac)?.port;
     return port !== undefined && this.#tied.get(port) === mac ? port : undefined;

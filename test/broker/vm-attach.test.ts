@@ -71,7 +71,7 @@ test("the lease lasts as long as the port, and the record as long as the lease",
   const options = { ...node, kernel: node.kernel.calls, gatewayOf: () => address(1) };
   const extend = createLeaseExtender({ ...options, seconds: () => 3_600 });
   await node.attach("vm", "tap");
-  await node.pass(3_595_000);
+  await node.pass(1_801_000);
   await extend(new AbortController().signal);
   await node.pass(3_000_000);
   node.delete("tap");
