@@ -19,10 +19,9 @@ export const element = (set: SetName, ...fields: readonly (string | number)[]): 
 export function macElements(table: PortTable, mac: Mac, leases: readonly Lease[]): SetElement[] {
   const elements: SetElement[] = [];
   const holder = table.facts(table.holder(mac) ?? 0);
-  if (holder !== undefined) elements.push(element(sets.taken, mac));
-  // The peer of an attached veth may not send by itself.
+  // The peer of an attached veth is not the VM, unless it has the VM's MAC.
   if (holder !== undefined && (table.tiedMac(holder.index) ?? mac) === mac)
-    elements.push(element(sets.macs, holder.name, mac));
+    elements.push(element(sets.taken, mac), element(sets.macs, holder.name, mac));
   const placement = table.placement(mac);
   if (placement !== undefined) {
     const { port, first, departedAt = 0 } = placement;

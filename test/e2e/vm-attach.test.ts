@@ -16,7 +16,7 @@ import {
   startNode,
 } from "#test/kit/serving-node.ts";
 import { type Tap, openLooseTap } from "#test/kit/tap.ts";
-import { arpRequest } from "./ethernet.ts";
+import { arpRequest, openStation } from "./ethernet.ts";
 import { ipv6, passing, udpTo } from "./ipv6-frames.ts";
 import { addPod } from "./runtime.ts";
 import { datagram, isolatedPorts, reported, run } from "./vm-frames.ts";
@@ -150,7 +150,15 @@ test("a veth's host end is a port too", async () => {
   await using net = await namespaces("jail");
   await run(node, `ip link add jail0 type veth peer name eth0 netns ${net.jail.name}`);
   const { mac, ip } = await attach("jail", "jail0");
-  await net.jail.exec(["ip", "link", "set", "eth0", "address", mac, "up"]);
+  // The peer's own chatter, as of a bridge in a jail, is dropped without a report.
+  await net.jail.exec(["ip", "link", "set", "eth0", "address", client(50), "up"]);
+  await expect.poll(() => run(node, "bridge link show dev jail0")).toContain("forwarding");
+  await using station = await openStation(net.jail, "eth0");
+  await attach("jail", "jail0");
+  const chatter = { IGMP: datagram(client(50), "0.0.0.0"), IPv6: ipv6(client(50), "::", udpTo(9)) };
+  expect(await passing(node, station, chatter)).toEqual([]);
+  expect((await node.status()).warnings.join()).not.toContain("jail0");
+  await net.jail.exec(["ip", "link", "set", "eth0", "address", mac]);
   await net.jail.exec(["ip", "addr", "add", `${ip}/24`, "dev", "eth0"]);
   await net.jail.exec(ping(GATEWAY));
   expect(await isolatedPorts(node)).toContain("jail0");
