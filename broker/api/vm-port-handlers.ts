@@ -42,9 +42,11 @@ export function createVmPortHandlers(options: VmPortHandlerOptions): VmPortHandl
   const { ledger, ports, effects, bridgeMtu, twins, policies } = options;
   return {
     async attach(nameText, portText, body, send) {
-      const { name } = findVm(ledger, readName(nameText));
+      const { name, mac: named } = findVm(ledger, readName(nameText));
       const port = readPort(portText);
-      const wish = readWish(body, twins());
+      const given = readWish(body, twins());
+      // The MAC of a VM without a name becomes the name of its record.
+      const wish = { ...given, mac: given.mac ?? named };
       if (wish.policy !== undefined) await admitPolicy(policies, wish.policy);
       const { mac, nic, ip, portMtu } = await ports.attach({ name, port, ...wish });
       const mtu = Math.min(bridgeMtu(), portMtu);

@@ -167,8 +167,11 @@ export class PortAttacher {
     const hasLease = ledger.heldByGuest(nic.mac).length > 0;
     this.#refuseWhenClosed(nic.mac, !hasLease && request.incoming !== true);
     if (request.incoming !== true && !(nic.isRepeat && hasLease)) {
-      if (nic.macs[0] === nic.mac)
-        await gate.elsewhere?.bring({ name, attached: { id: name, requested: undefined } });
+      await gate.elsewhere?.bring({
+        mac: hasLease ? undefined : nic.mac,
+        name: nic.macs[0] === nic.mac ? name : undefined,
+        isAttaching: true,
+      });
       const reuse = reuseReserved(ledger, applicantOfNic(name, nic), guards);
       if (reuse !== undefined && request.ip === undefined)
         await leasing.submit("REUSE", (state, moment) => decideReuse(state, reuse, guards, moment));

@@ -1,6 +1,6 @@
 // cocoon-net vm attach and vm detach: connect a VM's port to the node, and take it away again.
 
-import { Command } from "commander";
+import { Command, InvalidArgumentError } from "commander";
 import type { AttachAnswer } from "#api/vm-ports.ts";
 import type { Context } from "#cli/context.ts";
 import { outputOption, showAnswer } from "#cli/output.ts";
@@ -20,6 +20,12 @@ Examples:
 
 The ports leave the bridge, and are yours to delete. The command is safe to repeat.`;
 
+/** An unset shell variable must not stand for all ports. */
+function portName(text: string): string {
+  if (text === "") throw new InvalidArgumentError("Give the name of an interface, such as tap0.");
+  return text;
+}
+
 interface AttachFlags {
   readonly port: string;
   readonly mac?: string;
@@ -32,7 +38,7 @@ export function attachCommand(context: Context): Command {
   const command = new Command("attach")
     .description("give a VM an address, and put its port on the bridge")
     .argument("<name>", "the VM's name")
-    .requiredOption("--port <interface>", "its tap, or the host's end of its veth")
+    .requiredOption("--port <interface>", "its tap, or the host's end of its veth", portName)
     .option("--mac <mac>", "the guest's MAC; default: its last one, or a new one")
     .option("--ip <address>", "its address; default: its reserved or last one, or a free one")
     .option(
@@ -54,7 +60,7 @@ export function detachCommand(context: Context): Command {
   const command = new Command("detach")
     .description("take a VM's ports off the bridge, and end their leases")
     .argument("<name>", "the VM's name, or one of its MACs")
-    .option("--port <interface>", "only this port")
+    .option("--port <interface>", "only this port", portName)
     .addOption(outputOption())
     .addHelpText("after", DETACH_NOTES);
   return addSettings(command, "vm").action(async (name: string) => {

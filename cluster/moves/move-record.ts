@@ -36,6 +36,7 @@ const vmSchema = z.object({
       macs: z.readonly(z.array(mac)),
       sources: z.readonly(z.array(z.string())),
       policy: z.exactOptional(z.string()),
+      transient: z.exactOptional(z.literal(true)),
     }),
   ),
   reservation: z.optional(

@@ -24,6 +24,7 @@ const vmSchema = z.object({
   macs: z.array(z.string()),
   sources: z.array(z.string()),
   policy: z.optional(z.string()),
+  transient: z.optional(z.boolean()),
 });
 
 /** As after a reboot, VMs keep their leases and names. The addresses of containers cool down until `rested`. */
@@ -81,7 +82,8 @@ function vmIn(stored: unknown): readonly LedgerRecord[] {
   if (data === undefined) return [];
   const macs = data.macs.flatMap((text) => parseMac(text) ?? []);
   const sources = data.sources.flatMap((text) => parsePrefix(text) ?? []).map(formatPrefix);
-  return [{ kind: "vm", vm: { name: data.name, macs, sources, ...policyPart(data.policy) } }];
+  const vm = { name: data.name, macs, sources, ...policyPart(data.policy) };
+  return [{ kind: "vm", vm: data.transient === true ? { ...vm, transient: true } : vm }];
 }
 
 function reservationIn(stored: unknown): readonly LedgerRecord[] {

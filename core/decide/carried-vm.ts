@@ -43,7 +43,7 @@ export function carriedWith(ledger: Ledger, ip: Ip, mac: Mac | undefined): Carri
 }
 
 /** A port is a link of this node. */
-function withoutPorts({ ports: _ports, transient: _transient, ...record }: VmRecord): VmRecord {
+function withoutPorts({ ports: _ports, ...record }: VmRecord): VmRecord {
   return record;
 }
 
@@ -79,10 +79,10 @@ export function decideLeave(ledger: Ledger, ip: Ip, carried: CarriedVm): Decisio
  */
 export function decideTakeRecord(
   ledger: Ledger,
-  { name, macs, sources, policy }: VmRecord,
+  { name, macs, sources, policy, transient }: VmRecord,
   isNamed: boolean,
 ): Decision<string | undefined> {
-  const own = ledger.vms.get(name) ?? { macs: [], sources: [] };
+  const own = ledger.vms.get(name) ?? { macs: [], sources: [], transient };
   if (!isNamed && own.macs.length > 0 && !own.macs.some((mac) => macs.includes(mac)))
     return unchanged(`another VM on this node has the name ${name}`);
   if (isNamed && sources.length === 0) return unchanged(undefined);
@@ -91,7 +91,7 @@ export function decideTakeRecord(
     macs: isNamed ? own.macs : [...macs, ...own.macs],
     sources: [...sources, ...own.sources],
     ...policyPart(policy),
-    isCarried: sources.length === 0,
+    transient: transient && own.transient,
   });
   return { ...unchanged(outcome instanceof BrokerError ? outcome.message : undefined), changes };
 }

@@ -70,7 +70,7 @@ export function chooseNic(ledger: Ledger, request: NicRequest, site: PortSite): 
   const macs = vm?.macs ?? [];
   if (macs.includes(mac)) return { mac, macs, isRepeat: false };
   // The operator's MACs stay. One that came with an earlier port gives way.
-  const formerMac = vacant.find((one) => portOf(vm, one)?.broughtMac === true);
+  const formerMac = vacant.find((one) => isFromAttach(vm, one));
   return {
     mac,
     macs: formerMac === undefined ? [...macs, mac] : macs.with(macs.indexOf(formerMac), mac),
@@ -79,8 +79,12 @@ export function chooseNic(ledger: Ledger, request: NicRequest, site: PortSite): 
   };
 }
 
-export const portOf = (vm: VmRecord | undefined, mac: Mac): VmPort | undefined =>
+const portOf = (vm: VmRecord | undefined, mac: Mac): VmPort | undefined =>
   vm?.ports?.find((port) => port.mac === mac);
+
+/** A record that has moved here has no ports yet. */
+export const isFromAttach = (vm: VmRecord | undefined, mac: Mac): boolean =>
+  vm?.transient === true || portOf(vm, mac)?.broughtMac === true;
 
 /** The VM's interfaces that have no other port now. The one that last had a port of this name comes first. */
 function vacantMacs(

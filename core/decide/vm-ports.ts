@@ -19,7 +19,7 @@ import { leaseFor } from "./dhcp-lease.ts";
 import { type Decision, unchanged } from "./effects.ts";
 import { obstacleTo, preferred } from "./guest-address.ts";
 import { type Applicant, recordUse, reservationFor } from "./reserve.ts";
-import { type Nic, type NicRequest, type PortSite, chooseNic, portOf } from "./vm-nic.ts";
+import { type Nic, type NicRequest, type PortSite, chooseNic, isFromAttach } from "./vm-nic.ts";
 import { attachedOtherwise, cannotGive, hasOtherReservation } from "./vm-port-refusals.ts";
 import { decideSetVm } from "./vm-record.ts";
 
@@ -102,7 +102,7 @@ function recordPort(
   const before = ledger.vms.get(name);
   const named = decideSetVm(ledger, { name, macs });
   if (named.outcome instanceof BrokerError) return named.outcome;
-  const broughtMac = portOf(before, mac)?.broughtMac ?? before?.macs.includes(mac) !== true;
+  const broughtMac = isFromAttach(before, mac) || before?.macs.includes(mac) !== true;
   const others = (before?.ports ?? []).filter((one) => one.mac !== mac && macs.includes(one.mac));
   const vm: VmRecord = {
     ...(before ?? { name, sources: [], transient: true }),

@@ -58,8 +58,8 @@ export interface VmChange {
   readonly macs?: readonly Mac[] | undefined;
   readonly sources?: readonly string[] | undefined;
   readonly policy?: string | undefined;
-  /** A move brings the record. Unlike the operator, it does not make the record or its MACs last. */
-  readonly isCarried?: boolean;
+  /** A move brings a record that only `attach` has written. Any other change makes the record and its MACs last. */
+  readonly transient?: true | undefined;
 }
 
 /** Writes the record, and labels the leases of its MACs with its name. */
@@ -100,14 +100,13 @@ export function decideSetVm(ledger: Ledger, change: VmChange): Decision<VmRecord
 function keptOf(
   before: VmRecord | undefined,
   macs: readonly Mac[],
-  { isCarried = false, macs: given }: VmChange,
+  { transient, macs: given }: VmChange,
 ): Partial<VmRecord> {
-  if (before?.ports === undefined) return { ...before };
-  const { transient, ...kept } = before;
-  const ports = before.ports
-    .filter(({ mac }) => macs.includes(mac))
-    .map((port) => (given === undefined || isCarried ? port : { ...port, broughtMac: false }));
-  return { ...kept, ports, ...(isCarried && transient && { transient }) };
+  const { transient: _was, ports: all, ...kept } = before ?? {};
+  const ports = all
+    ?.filter(({ mac }) => macs.includes(mac))
+    .map((port) => (given === undefined || transient ? port : { ...port, broughtMac: false }));
+  return { ...kept, ...(ports && { ports }), ...(transient && { transient }) };
 }
 
 /** Adds the MAC to the VM's record and reserves an address for it, both or neither. */

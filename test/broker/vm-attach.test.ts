@@ -2,6 +2,7 @@
 
 import { expect, test, vi } from "vitest";
 import type { Mac } from "#core/address/address.ts";
+import { carriedWith, decideTakeRecord } from "#core/decide/carried-vm.ts";
 import { decideReuse } from "#core/decide/reuse.ts";
 import { decideEndAbandoned } from "#core/decide/vm-ports.ts";
 import { decideSetVm } from "#core/decide/vm-record.ts";
@@ -28,7 +29,15 @@ async function attachingNode() {
     setUp: () => undefined,
   };
   const gate = { verdict: (): Verdict => ALLOCATE };
-  const ports = new PortAttacher({ ...node, pool: pool(), plugs, gate, seconds: () => 3_600 });
+  const policies = { enforced: async () => undefined, routers: () => [] };
+  const ports = new PortAttacher({
+    ...node,
+    policies,
+    pool: pool(),
+    plugs,
+    gate,
+    seconds: () => 3_600,
+  });
   const indexOf = (name: string): number => plugs.find(name)?.index ?? 0;
   return {
     ...node,
@@ -108,6 +117,21 @@ test("the operator's record and MACs stay, and those of `attach` leave with thei
   expect(node.ledger.vms.get("kept")?.macs).toEqual([own]);
 });
 
+test("a record that has moved here ends with its lease, unless either node's operator wrote it", async () => {
+  const [from, to] = [await attachingNode(), await attachingNode()];
+  await to.setVm("named", [mac(2)]);
+  for (const [place, name] of ["vm", "named"].entries()) {
+    const { mac: own, ip } = await from.attach(name, name, { mac: mac(place + 1) });
+    const { record } = carriedWith(from.ledger, ip!, own)!;
+    await to.leasing.submit("RESERVE", (state) => decideTakeRecord(state, record!, false));
+  }
+  expect([...to.ledger.vms.all()]).toEqual([
+    { name: "named", macs: [mac(2)], sources: [] },
+    { name: "vm", macs: [mac(1)], sources: [], transient: true },
+  ]);
+  expect(await to.attach("vm", "tap", { mac: mac(3) })).toMatchObject({ nic: 0 });
+});
+
 test("a running VM is attached with its own MAC and keeps its address", async () => {
   const node = await attachingNode();
   const ip = await node.boot(1, { name: "tap" });
@@ -138,7 +162,7 @@ test("a returning VM is never told an address that its own commit has reused", a
   const submit = node.leasing.submit.bind(node.leasing);
   vi.spyOn(node.leasing, "submit").mockImplementationOnce((verb, decide) => {
     const attached = submit(verb, decide);
-    const reuse = { ranges: pool().sets[0] ?? [], ip };
+    const reuse = { ranges: pool().sets[0] ?? [], ip: ip! };
     void submit("REUSE", (state, moment) => decideReuse(state, reuse, node.guards, moment));
     return attached;
   });

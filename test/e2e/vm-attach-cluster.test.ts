@@ -51,7 +51,10 @@ test("--incoming leases nothing, and the address follows the migrated VM", async
 test("a VM that restarts on another node with its MAC keeps its address", async () => {
   const idle = await start(two, "unused", "--mac", mac(3), "--incoming");
   using _idle = idle.tap;
-  const [before, other] = [await start(one, "cold", "--mac", mac(2)), await start(one, "unused", "--mac", mac(3))];
+  const [before, other] = [
+    await start(one, "cold", "--mac", mac(2)),
+    await start(one, "unused", "--mac", mac(3)),
+  ];
   other.tap[Symbol.dispose]();
   before.tap[Symbol.dispose]();
   // The new node hears of the departure a moment later.

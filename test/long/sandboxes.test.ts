@@ -32,7 +32,9 @@ test("a VM starts without DHCP, is forked, and returns with its address", async 
   await mkdir(host.path(FOLDER));
   await copyFile(`${ROOT}/.setup/kernel/vmlinuz`, host.path(`${FOLDER}/vmlinuz`));
   await run([`${ROOT}/test/vm/initramfs.sh`, host.path(`${FOLDER}/initrd.img`)]);
-  await sh("cocoon-net adopt --platform local --subnet 10.77.100.0/24 --manage-iptables --dns 192.0.2.53");
+  await sh(
+    "cocoon-net adopt --platform local --subnet 10.77.100.0/24 --manage-iptables --dns 192.0.2.53",
+  );
   const broker = undo.use(host.spawn(["cocoon-net", "daemon"]));
   await waitFor(() => broker.stderr().includes('"msg":"serving"'), { what: "the broker" });
 
