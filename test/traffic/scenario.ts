@@ -5,6 +5,7 @@ import { expect } from "vitest";
 import { enterNamespace } from "#test/kit/fresh-namespace.ts";
 import { randomOf } from "#test/kit/random.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
+import { AGES, type Age, wrapPool } from "./age.ts";
 import { compare } from "./compare.ts";
 import { EVENTS, type Event } from "./events.ts";
 import { HOSTS, type Host } from "./hosts.ts";
@@ -24,6 +25,8 @@ export type Scenario = {
   /** The node has an IPv6 prefix, and every path is sent in both families. */
   readonly ipv6: boolean;
   readonly prefix?: Prefix | undefined;
+  /** Default: a new node. */
+  readonly age?: Age;
 };
 
 function scenario(
@@ -39,13 +42,29 @@ function scenario(
   return { name, host, settings, event, late, ipv6, ...(ipv6 && { prefix }) };
 }
 
+/** Without the source check no lease ends early, so a wrapped pool stays full. */
+function canAge({ host, settings, event }: Scenario): boolean {
+  const changes = event.name === "a changed setting";
+  const later = changes ? SETTINGS[SETTINGS.indexOf(settings) + 1] : undefined;
+  return host.lacks === undefined && settings.macCheck !== false && later?.macCheck !== false;
+}
+
+/** Of the scenarios that can age, two in `period` do. */
+function withAges(scenarios: readonly Scenario[], period: number): Scenario[] {
+  let count = 0;
+  return scenarios.map((one) => {
+    const age = canAge(one) ? AGES[1 + (count++ % period)] : undefined;
+    return age === undefined ? one : { ...one, age, name: `${one.name}; ${age}` };
+  });
+}
+
 const cyclic = <T>(values: readonly T[], index: number): T => values[index % values.length] as T;
 
 /** A Latin square, so every pair of values occurs. The seed decides which third value a pair meets. */
 export function everyPair(seed: number): Scenario[] {
   const [hosts, settings, events] = shuffledValues(seed);
   const width = Math.max(settings.length, events.length);
-  return hosts.flatMap((host, row) =>
+  const square = hosts.flatMap((host, row) =>
     Array.from({ length: width }, (_, column) => {
       const late = (row + Math.floor(column / 2)) % 2 === 1;
       return scenario(
@@ -58,12 +77,13 @@ export function everyPair(seed: number): Scenario[] {
       );
     }),
   );
+  return withAges(square, 5);
 }
 
 /** Every value of every dimension occurs at least once. */
 export function everyValue(seed: number): Scenario[] {
   const [hosts, settings, events] = shuffledValues(seed);
-  return hosts.map((host, row) => {
+  const rows = hosts.map((host, row) => {
     const lap = Math.floor(row / events.length);
     return scenario(
       host,
@@ -74,6 +94,7 @@ export function everyValue(seed: number): Scenario[] {
       cyclic(PREFIXES, Math.floor(row / 4)),
     );
   });
+  return withAges(rows, 7);
 }
 
 /** One row for each host that can refuse the old prefix. */
@@ -103,6 +124,7 @@ export async function runScenario({
   late,
   ipv6,
   prefix,
+  age = "new",
 }: Scenario): Promise<void> {
   await using folder = await temporaryFolder();
   await using lab = new Lab(folder.path, { host, settings, ipv6, prefix });
@@ -114,7 +136,15 @@ export async function runScenario({
   await lab.adopt();
   if (!late) await addHost();
   await lab.startBroker();
-  await lab.startGuests();
+  if (age !== "new") await wrapPool(lab);
+  if (age === "aged and rebooted") {
+    await lab.broker.stop();
+    await lab.powerOn();
+    if (!late) await addHost();
+    await lab.startBroker();
+  }
+  for (const ends of age === "new" ? [GUESTS] : GUESTS.map((end) => [end]))
+    await lab.startGuests(ends);
   if (late) await addHost();
   try {
     await compare(lab, "At the start", late);

@@ -3,6 +3,7 @@
 import { beforeAll, expect, test } from "vitest";
 import { enterFreshNamespace } from "#test/kit/fresh-namespace.ts";
 import { testSeed } from "#test/kit/seed.ts";
+import { AGES } from "./age.ts";
 import { EVENTS } from "./events.ts";
 import { HOSTS } from "./hosts.ts";
 import { PREFIXES } from "./ipv6.ts";
@@ -29,11 +30,12 @@ test("the selections cover every value and every pair", () => {
   };
   const ipv4Only = HOSTS.filter((host) => host.ipv4Only).length;
   const keys = Object.keys(sizes) as (keyof typeof sizes)[];
-  const count = (scenarios: Scenario[], ...some: typeof keys): number =>
+  const count = (scenarios: Scenario[], ...some: (keyof Scenario)[]): number =>
     new Set(scenarios.map((one) => JSON.stringify(some.map((key) => one[key])))).size;
   expect(everyValue(seed).map(({ prefix }) => prefix)).toEqual(
     expect.arrayContaining([...PREFIXES]),
   );
+  expect(count(everyValue(seed), "age"), "age").toBe(AGES.length);
   for (const one of keys) {
     expect(count(everyValue(seed), one), one).toBe(sizes[one]);
     for (const other of keys.filter((key) => key !== one))
