@@ -13,7 +13,7 @@ test(
   { timeout: 3_600_000 },
   async () => {
     await using node = await startHost();
-    await using vms = new ShortLivedVms(node, testSeed(), 0);
+    await using vms = new ShortLivedVms(node, testSeed());
     for (let round = 1; round <= ROUNDS; round++) {
       await vms.churn((0.3 * VMS * round) / ROUNDS);
       await vms.kill();

@@ -16,7 +16,7 @@ import {
 import { type ClientPacket, clientPacket } from "#test/kit/client-packet.ts";
 import { replyIn, requestFrame } from "#test/kit/dhcp-wire.ts";
 import { GATEWAY } from "#test/kit/serving-node.ts";
-import { type BridgeLocation, type Tap, openTap } from "#test/kit/tap.ts";
+import { type Tap } from "#test/kit/tap.ts";
 import { awakeTime } from "#test/kit/wait-for.ts";
 
 const POLL_MS = 10;
@@ -33,8 +33,8 @@ export class Guest {
   /** Off, a lost or refused request fails the test. */
   mayRetry = false;
 
-  constructor(bridge: BridgeLocation, name: string, mac: Mac) {
-    this.tap = openTap(bridge, name);
+  constructor(tap: Tap, mac: Mac) {
+    this.tap = tap;
     this.mac = mac;
   }
 

@@ -3,9 +3,10 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import { expect } from "vitest";
-import { macFromBytes, parseMac } from "#core/address/address.ts";
+import { type Mac, macFromBytes, parseMac } from "#core/address/address.ts";
 import { RETURN_TIME } from "#core/limits.ts";
 import type { ServingNode } from "#test/kit/serving-node.ts";
+import { openLooseTap, openTap } from "#test/kit/tap.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
 import { type Random, randomFrom } from "#test/torture/random.ts";
 import { Guest } from "./guest.ts";
@@ -27,16 +28,14 @@ export class ShortLivedVms implements AsyncDisposable {
   readonly counts = { dhcp: 0, attached: 0, forks: 0, kills: 0, reboots: 0, fullPools: 0 };
   readonly #node: ServingNode;
   readonly #random: Random;
-  readonly #attachShare: number;
   readonly #running = new Set<Vm>();
   /** The addresses of VMs that a reboot ended, and until when no other VM may get them. */
   readonly #lost = new Map<string, number>();
   #serial = 0;
 
-  constructor(node: ServingNode, seed: number, attachShare: number) {
+  constructor(node: ServingNode, seed: number) {
     this.#node = node;
     this.#random = randomFrom(seed);
-    this.#attachShare = attachShare;
   }
 
   get started(): number {
@@ -92,7 +91,7 @@ export class ShortLivedVms implements AsyncDisposable {
       ran.slice(LOST).map(async (vm) => {
         const { mac, ip } = vm.guest;
         this.#lost.delete(ip);
-        vm.guest = new Guest(this.#node, vm.name, mac);
+        vm.guest = this.#newGuest(vm.name, vm.isAttached, mac);
         this.#running.add(vm);
         await this.#connect(vm);
         expect([vm.guest.mac, vm.guest.ip], `${vm.name} after the reboot`).toEqual([mac, ip]);
@@ -123,8 +122,8 @@ export class ShortLivedVms implements AsyncDisposable {
       const serial = ++this.#serial;
       const mac = macFromBytes(Uint8Array.of(0x52, 0x54, 0, serial >> 16, serial >> 8, serial));
       const name = `vm${serial}`;
-      const isAttached = this.#random.chance(this.#attachShare);
-      const vm = { name, isAttached, guest: new Guest(this.#node, name, mac) };
+      const isAttached = this.#random.chance(0.5);
+      const vm = { name, isAttached, guest: this.#newGuest(name, isAttached, mac) };
       const isFork = parents.length > 0 && this.#random.chance(0.1);
       this.#running.add(vm);
       vm.guest.mayRetry = outage !== undefined;
@@ -136,6 +135,10 @@ export class ShortLivedVms implements AsyncDisposable {
     });
     for (const one of await Promise.allSettled(starts))
       if (one.status === "rejected") throw one.reason;
+  }
+
+  #newGuest(name: string, isAttached: boolean, mac: Mac): Guest {
+    return new Guest((isAttached ? openLooseTap : openTap)(this.#node, name), mac);
   }
 
   async #connect(vm: Vm, parent?: Guest, outage?: Promise<void>): Promise<void> {

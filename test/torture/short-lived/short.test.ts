@@ -7,7 +7,7 @@ import { ShortLivedVms, warningsOf } from "./run.ts";
 
 test("a wrapped pool serves every VM at its first try, also after a kill and a reboot", async () => {
   await using node = await startHost();
-  await using vms = new ShortLivedVms(node, testSeed(), 0);
+  await using vms = new ShortLivedVms(node, testSeed());
   await vms.churn(400);
   await vms.expectAvailable();
   const { problems = [] } = await node.status();
