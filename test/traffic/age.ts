@@ -14,15 +14,23 @@ export type Age = (typeof AGES)[number];
 /** VMs beyond the pool's size. */
 const WRAPPED = 4;
 
+/** On a wrapped pool the guests start one at a time, in this order. */
+export const START_ORDER = [
+  ...GUESTS.filter(({ isStatic }) => isStatic),
+  ...GUESTS.filter(({ isStatic }) => !isStatic),
+];
+
 /** In the order in which the guests ask. A wrapped pool ignores a requested address, so these must be gone longest. */
 const DHCP_ADDRESSES = GUESTS.filter((end) => isVm(end) && !end.isStatic).flatMap(
-  ({ address, further }) => (further?.kind === "interface" ? [address, further.address] : [address]),
+  ({ address, further }) =>
+    further?.kind === "interface" ? [address, further.address] : [address],
 );
 
-/** Start the guests one at a time afterwards. */
 export async function wrapPool(lab: Lab): Promise<void> {
-  const pool = async () => statusAnswer.parse((await lab.broker.ask("GET", "/v1/status")).body).pool;
-  const leases = async () => leasesAnswer.parse((await lab.broker.ask("GET", "/v1/leases")).body).leases;
+  const pool = async () =>
+    statusAnswer.parse((await lab.broker.ask("GET", "/v1/status")).body).pool;
+  const leases = async () =>
+    leasesAnswer.parse((await lab.broker.ask("GET", "/v1/leases")).body).leases;
   const macOf = (serial: number) => macFromBytes(Uint8Array.of(2, 0xa6, 0xed, 0, 0, serial));
   const { size } = await pool();
   {

@@ -5,7 +5,7 @@ import { expect } from "vitest";
 import { enterNamespace } from "#test/kit/fresh-namespace.ts";
 import { randomOf } from "#test/kit/random.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
-import { AGES, type Age, wrapPool } from "./age.ts";
+import { AGES, type Age, START_ORDER, wrapPool } from "./age.ts";
 import { compare } from "./compare.ts";
 import { EVENTS, type Event } from "./events.ts";
 import { HOSTS, type Host } from "./hosts.ts";
@@ -143,7 +143,7 @@ export async function runScenario({
     if (!late) await addHost();
     await lab.startBroker();
   }
-  for (const ends of age === "new" ? [GUESTS] : GUESTS.map((end) => [end]))
+  for (const ends of age === "new" ? [GUESTS] : START_ORDER.map((end) => [end]))
     await lab.startGuests(ends);
   if (late) await addHost();
   try {
