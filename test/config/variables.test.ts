@@ -1,12 +1,10 @@
 // An environment variable is honoured or reported.
 
-import { resolve } from "node:path";
 import { expect, test } from "vitest";
 import { loadConfig } from "#config/load.ts";
+import { MAIN } from "#test/cli/run-command.ts";
 import { attempt } from "#test/kit/process.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
-
-const MAIN = resolve(import.meta.dirname, "../../cli/main.ts");
 
 test("an empty variable disables a socket, as an empty flag does", async () => {
   const environment = { COCOON_NET_CONTROL_SOCKET: "", COCOON_NET_COCOON_SOCKET: "" };

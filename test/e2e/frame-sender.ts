@@ -1,5 +1,6 @@
 // A process inside a guest's namespace: puts each line of hexadecimal as a frame on the link, exactly as it is.
 
+import { flushCompileCache } from "node:module";
 import { argv, stdin, stdout } from "node:process";
 import { createInterface } from "node:readline";
 import koffi from "koffi";
@@ -15,6 +16,8 @@ address.writeUInt16LE(AF_PACKET, 0);
 address.writeInt32LE(interfaceIndex(link) ?? 0, 4);
 if (fd < 0 || socketCalls.bind(fd, address, address.length) !== 0)
   throw new Error(`cannot send on ${link} (errno ${koffi.errno()}): run as root`);
+// Tests kill this process, and Node writes its compile cache only at a normal exit.
+flushCompileCache();
 stdout.write("ready\n");
 let sent = 0;
 for await (const line of createInterface(stdin)) {

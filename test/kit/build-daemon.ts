@@ -9,8 +9,12 @@ const ROOT = resolve(import.meta.dirname, "../..");
 /** Beside the packages that stay outside the bundle, so that they are found. */
 const OUTPUT = join(ROOT, "node_modules/.cache/cocoon-net/crash-daemon.mjs");
 
-/** Answers with the bundle's path. */
-export async function buildDaemon(): Promise<string> {
+let built: Promise<string> | undefined;
+
+/** Answers with the bundle's path. Each process builds it once. */
+export const buildDaemon = (): Promise<string> => (built ??= bundleDaemon());
+
+async function bundleDaemon(): Promise<string> {
   // By rename: another run may start what stands there.
   const unfinished = `${OUTPUT}.${randomUUID()}`;
   await build({

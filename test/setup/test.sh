@@ -44,6 +44,9 @@ if [ "${1:-}" = --job ]; then
   exec flock "$results" cat "$log"
 fi
 
+# Vitest loads each test file under a new URL in every run, so the compile cache would grow without end.
+[ ! -d node_modules/.cache/node ] || find node_modules/.cache/node -type f -mtime +0 -delete
+
 began=$(date +%s)
 results=$(mktemp -d)
 trap 'rm -rf "$results"' EXIT

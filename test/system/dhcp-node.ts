@@ -1,5 +1,6 @@
 // A DHCP server in its own process, for a network namespace: the real socket over the engine's ledger, told what to do line by line.
 
+import { flushCompileCache } from "node:module";
 import { createInterface } from "node:readline";
 import { argv, stdin, stdout } from "node:process";
 import { ip } from "#core/address/address.ts";
@@ -28,6 +29,8 @@ const commands: Readonly<Record<string, () => unknown>> = {
       ({ ip: at, state, mac }) => `${at} ${state} ${mac ?? "nobody"}`,
     ),
 };
+// Tests kill this process, and Node writes its compile cache only at a normal exit.
+flushCompileCache();
 say({ ready: true });
 for await (const line of createInterface(stdin)) {
   // From here on nothing may keep the process alive.
