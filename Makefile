@@ -1,7 +1,7 @@
 # Every job of the project by its name; the work itself is in scripts, so that this page stays a list.
 SHELL := /bin/sh
 .DEFAULT_GOAL := help
-.PHONY: help setup build test test-kubernetes test-systemd test-platforms test-full fresh-machine simulate torture torture-containerd torture-cluster torture-long torture-long-node torture-long-cluster torture-long-planted torture-long-moves demo demo-gke demo-volcengine demo-cluster demo-reclaim demo-pools lint fmt check bench bench-compare cost cost-check cost-record fuzz package push load clean
+.PHONY: help setup build test test-slow test-kubernetes test-systemd test-platforms test-full fresh-machine simulate torture torture-containerd torture-cluster torture-long torture-long-node torture-long-cluster torture-long-planted torture-long-moves demo demo-gke demo-volcengine demo-cluster demo-reclaim demo-pools lint fmt check bench bench-compare cost cost-check cost-record fuzz package push load clean
 export PATH := $(CURDIR)/node_modules/.bin:$(PATH):/usr/local/sbin:/usr/sbin:/sbin
 
 help: ## Show this list
@@ -16,8 +16,11 @@ build: ## Leave dist/cocoon-net and dist/cocoon-ipam, ready to run (needs npm an
 	@test/setup/npm.sh
 	@npm run --silent build
 
-test: setup build ## Run every test that needs only apt and npm, except the long ones (as root)
-	@TEST_SEED=$${TEST_SEED-20261121} test/setup/test.sh unit quick slow
+test: setup build ## Run the unit and CNI conformance tests, and one real path through each feature (as root, under ten minutes)
+	@TEST_SEED=$${TEST_SEED-20261121} test/setup/test.sh unit quick
+
+test-slow: setup build ## Run the other system tests: rare cases, faults, short torture and fuzz runs (as root)
+	@TEST_SEED=$${TEST_SEED-20261121} test/setup/test.sh slow
 
 test-kubernetes: setup build ## Run the tests that need Kubernetes 1.34 programs, from PATH or fetched with micromamba (as root)
 	@test/setup/kubernetes.sh kubectl kube-apiserver kube-controller-manager helm >/dev/null

@@ -3,8 +3,10 @@
 /** Names are paths below test/, without `.test.ts`. All of test/conformance runs too. */
 export const FEATURE_PATHS: Readonly<Record<string, readonly string[]>> = {
   "VMs by DHCP": ["e2e/guests", "e2e/dhcp-options"],
+  "vm attach": ["e2e/vm-attach"],
   "pods and containers": ["e2e/containers"],
   "guards and isolation": ["e2e/source-check", "e2e/isolation"],
+  "network policies": ["e2e/policy/managers", "e2e/policy/domains"],
   "static and floating addresses, import": ["e2e/vm-records", "e2e/vm-import"],
   "the Cocoon stack": ["e2e/cocoon-stack"],
   "further blocks": ["e2e/blocks"],
@@ -17,8 +19,8 @@ export const FEATURE_PATHS: Readonly<Record<string, readonly string[]>> = {
   "moves, and a dead host": ["e2e/local-moves", "e2e/dead-host"],
   "Kubernetes nodes": ["e2e/dual-stack-node"],
   "clouds and growth": ["cloud-e2e/journey", "cloud-e2e/growth"],
-  "pools and claims": ["stores/books"],
+  "pools and claims": ["packaging/serve-unit"],
   "the web page and metrics": ["web/node-page", "e2e/dashboard"],
   installation: ["packaging/install-page"],
-  upgrades: ["upgrade/ledger", "upgrade/surface", "go-version/back-and-forth"],
+  upgrades: ["upgrade/ledger", "go-version/back-and-forth"],
 };
