@@ -2,6 +2,7 @@
 
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
+import { leasesAnswer } from "#api/contract.ts";
 import { compile } from "#bench/compiled.ts";
 import { FULL_NODE } from "#bench/dhcp-servers.ts";
 import { Vms } from "#bench/generator.ts";
@@ -10,6 +11,7 @@ import { type Row, type Subject, against, atLeast } from "#bench/row.ts";
 import { type Family, ip } from "#core/address/address.ts";
 import { prefixOf } from "#core/address/prefix.ts";
 import { twinOf } from "#core/address/twin.ts";
+import { DIST } from "#test/kit/broker-process.ts";
 import { type NetworkNamespace, addBridge, joinByVeth, namespaces } from "#test/kit/namespaces.ts";
 import { ROUTER_IP, joinUplink } from "#test/kit/node.ts";
 
@@ -21,6 +23,8 @@ const PREFIX_LENGTH = 15;
 const BARE_GUEST = "10.90.0.2";
 const IPV6 = { base: "fd00:90::", node: "2001:db8::2", outside: "2001:db8::1" };
 const GOAL = 0.92;
+const OPEN_NODE = "a node without policies";
+const CROWD = 1_000;
 
 const twin = (address: string): string => twinOf(prefixOf(ip(IPV6.base), 64), ip(address));
 const shell = (namespace: NetworkNamespace, ...lines: string[]): Promise<string> =>
@@ -111,13 +115,42 @@ async function bare(ports: number, family: Family): Promise<Subject> {
   return await measured(undo, node, family, async () => BARE_GUEST);
 }
 
+/** Every VM gets the policy as its own, so that each has its elements in the kernel's maps. */
+async function crowded(dist: string, policy?: string): Promise<Subject> {
+  await using undo = new AsyncDisposableStack();
+  const { namespace, broker } = undo.use(await startNode({ dist }));
+  await undo.use(new Vms(namespace, { isolate: false })).fill(CROWD - 1);
+  return await measured(undo, namespace, 4, async (guest) => {
+    const address = await leaseOf(guest);
+    const { leases } = leasesAnswer.parse((await broker.ask("GET", "/v1/leases")).body);
+    for (const { mac } of policy === undefined ? [] : leases) {
+      const { status, body } = await broker.ask("PUT", `/v1/vms/${mac}`, { policy });
+      if (status !== 200) throw new Error(`${mac} got no policy: ${JSON.stringify(body)}`);
+    }
+    return address;
+  });
+}
+
+const policyRow: Row = {
+  name: "traffic-policy",
+  title: "A VM's traffic under the policy `public`, 1,000 VMs",
+  rounds: 100,
+  together: 10,
+  ours: (dist) => crowded(dist, "public"),
+  peers: { [OPEN_NODE]: () => crowded(DIST) },
+  goals: {
+    "packets out against an open VM": atLeast(0.9, "×", against(OPEN_NODE, OUT)),
+    "packets in against an open VM": atLeast(0.9, "×", against(OPEN_NODE, IN)),
+  },
+};
+
 const NODES = [
   [1, 4],
   [FULL_NODE, 4],
   [1, 6],
 ] as const;
 
-export const trafficRows: readonly Row[] = NODES.map(([ports, family]) => ({
+const bareRows: readonly Row[] = NODES.map(([ports, family]) => ({
   name: `traffic-${family === 6 ? "ipv6" : ports}`,
   title: `A VM's ${family === 6 ? "IPv6 " : ""}traffic through NAT, ${ports === 1 ? "1 port" : `${ports} ports`}`,
   rounds: 100,
@@ -130,3 +163,5 @@ export const trafficRows: readonly Row[] = NODES.map(([ports, family]) => ({
     "packets in against the bare bridge": atLeast(GOAL, "×", against(BARE, IN)),
   },
 }));
+
+export const trafficRows: readonly Row[] = [...bareRows, policyRow];

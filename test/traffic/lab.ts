@@ -10,13 +10,15 @@ import { waitFor } from "#test/kit/wait-for.ts";
 import { type Guest, shell, startGuest } from "./guests.ts";
 import { DNAT_RULES } from "./hosts.ts";
 import { PRIVATE, flagsOf, inIpv6, ipv6Rules } from "./ipv6.ts";
-import type { Situation } from "./model.ts";
+import { type Situation, hasPolicies } from "./model.ts";
 import type { Station } from "./probes.ts";
 import {
   type End,
   GUESTS,
   METADATA,
   OPEN_PORT,
+  PLAIN_TAP,
+  POLICY,
   ROUTER_VM,
   SUBNET,
   type Settings,
@@ -78,7 +80,7 @@ export class Lab implements AsyncDisposable {
 
   /** An address or range in each family of the node. */
   #inFamilies(text: string): string[] {
-    return this.situation.ipv6 ? [text, inIpv6(text)] : [text];
+    return this.situation.ipv6 ? [text, inIpv6(text, this.situation.prefix)] : [text];
   }
 
   /** Ends the previous boot, and starts a node that has only its links. */
@@ -154,6 +156,13 @@ export class Lab implements AsyncDisposable {
     // All must end before a failure is thrown, or a late guest would outlive the lab.
     const started = await Promise.allSettled([startPods(), ...ends.filter(isVm).map(start)]);
     for (const one of started) if (one.status === "rejected") throw one.reason;
+    if (hasPolicies(this.situation)) await this.#setOwnPolicy("closed");
+  }
+
+  async #setOwnPolicy(policy: string): Promise<void> {
+    const macs = [this.#macs.get(PLAIN_TAP)];
+    const { status, body } = await this.broker.ask("PUT", "/v1/vms/plain", { macs, policy });
+    if (status !== 200) throw new Error(`no policy was set: ${JSON.stringify(body)}`);
   }
 
   /** Deletes the guest as its manager does, and gives its address to a new one. */
@@ -203,11 +212,18 @@ export class Lab implements AsyncDisposable {
     await this.run(`mv ${file}.new ${file}`);
     const guards = ["isolation", "macCheck", "dropNodeAccess", "blockMetadata"] as const;
     await (guards.some((key) => settings[key] !== before[key]) ? this.restart() : this.reload());
+    if (settings.policies ?? before.policies)
+      await this.#setOwnPolicy(hasPolicies(this.situation) ? "closed" : "");
   }
 
   /** Defaults are left out, except where the broker remembers another value. */
   async #writeConfig(settings: Settings, before: Settings): Promise<void> {
+    const lists = {
+      out: POLICY.out.flatMap((entry) => this.#inFamilies(entry)),
+      in: POLICY.in.flatMap((entry) => this.#inFamilies(entry)),
+    };
     const config = {
+      ...(hasPolicies(this.situation) && { "vm-policy": "lab", policies: { lab: lists } }),
       dhcp: { routes: [`${rangeOf(ROUTER_VM.further)}=${ROUTER_VM.address}`] },
       "guest-isolation": settings.isolation ?? (before.isolation === undefined ? undefined : true),
       "guest-mac-check": settings.macCheck ?? (before.macCheck === undefined ? undefined : true),

@@ -7,6 +7,7 @@ import {
   GATEWAY,
   METADATA,
   NODE,
+  NODE_AS_GATEWAY,
   OTHER_VETH,
   PLAIN_TAP,
   type Path,
@@ -67,12 +68,15 @@ export function expectationOf(path: Path, situation: Situation): Expectation {
     way === "source prefix" || (way === "further address" && to.further?.kind === "prefix");
   // The bridge carries these frames itself. The node's firewall sees them only with br_netfilter.
   // Guests send all IPv6 unicast through the node.
-  const staysOnBridge = onBridge && !isolated && (family === 4 || way === "broadcast");
+  // The node routes a restricted VM's traffic.
+  const isRestricted = hasPolicies(situation) && (isVm(from) || isVm(to));
+  const staysOnBridge = onBridge && !isolated && !isRestricted && (family === 4 || way === "broadcast");
   const bridged = staysOnBridge && !translated;
   const filtered = !bridged || host.bridgeNetfilter === true;
 
   // Our guards and drops. No rule of the host overrides them.
   if (way === "unleased source" && settings.macCheck !== false) return guarded(noBridgeFamily);
+  if (isRestricted && !isListed(path)) return { outcome: "dropped" };
   if (way === "broadcast" && isolated) return { outcome: "dropped" };
   // Without nftables the node's redirects reach the guests, and `status` says so.
   if (family === 6 && onBridge && noNftables) return {};
@@ -118,6 +122,22 @@ export function expectationOf(path: Path, situation: Situation): Expectation {
   if (translated && staysOnBridge && passes === `from ${from.address}` && !host.bridgeNetfilter)
     return { outcome: passes, unless: /br_netfilter|bridge-nf-call-iptables/ };
   return { outcome: passes };
+}
+
+export const hasPolicies = ({ host, settings }: Situation): boolean =>
+  settings.policies === true && host.lacks === undefined;
+
+/** Whether the policies of both ends allow the path. */
+function isListed({ from, to, way, protocol }: Path): boolean {
+  if (way === "broadcast" || (way === "further address" && to.further?.kind === "routed"))
+    return false;
+  const mayLeave =
+    !isVm(from) ||
+    isGuest(to) ||
+    [NODE_AS_GATEWAY, REMOTE].includes(to) ||
+    (way === "DNS" && protocol === "udp");
+  const mayArrive = !isVm(to) || from === NODE || (to !== PLAIN_TAP && from !== REMOTE);
+  return mayLeave && mayArrive;
 }
 
 function sourceOf(path: Path, { host, settings, prefix }: Situation): string {

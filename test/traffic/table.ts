@@ -203,6 +203,8 @@ export type Settings = {
   readonly blockMetadata?: true;
   readonly dropTo?: End;
   readonly noMasqueradeTo?: End;
+  /** The VMs get {@link POLICY} by default, and the plain tap VM gets `closed`. Not on a host that lacks a part of nftables. */
+  readonly policies?: true;
 };
 
 export const SETTINGS: readonly Settings[] = [
@@ -215,4 +217,11 @@ export const SETTINGS: readonly Settings[] = [
   { name: "drop-cidr", dropTo: REMOTE },
   { name: "drop-internal-access", dropInternalAccess: true },
   { name: "no-masquerade-cidr", noMasqueradeTo: ROUTER },
+  { name: "policies", policies: true },
 ];
+
+/** The guests, the gateway and the networks behind VMs in both directions, one outside host in each, and DNS at the metadata server. */
+export const POLICY = {
+  out: [SUBNET, "10.77.0.0/16", REMOTE.address, `${METADATA.address} udp/53`],
+  in: [SUBNET, "10.77.0.0/16", ROUTER.address],
+};
