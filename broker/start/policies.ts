@@ -1,13 +1,16 @@
 // Wires the VMs' network policies. Their controller starts with the first policy, so a node without one has no rule and no work.
 
+import { parseIp } from "#core/address/address.ts";
 import type { Prefix } from "#core/address/prefix.ts";
+import { decideKeepPolicies } from "#core/decide/keep-policy.ts";
+import { listFirst } from "#core/first-few.ts";
 import type { Lease } from "#core/ledger/lease.ts";
 import type { Change } from "#core/ledger/record.ts";
 import { isPodLease } from "#core/policy/assign.ts";
-import { OPEN, policyPart } from "#core/policy/policy.ts";
+import { CLOSED, OPEN, policyPart } from "#core/policy/policy.ts";
 import type { VmPolicies } from "#broker/api/vm-policy.ts";
 import type { PolicyController } from "#broker/policy/controller.ts";
-import { POLICY_TABLES, hasPolicyTable } from "#broker/node/policy-sets.ts";
+import { ADDRESS_SETS, POLICY_TABLES, hasPolicyTable } from "#broker/node/policy-sets.ts";
 import { type Task, after } from "#broker/task.ts";
 import type { Host } from "./open.ts";
 import { checksMacs, routesThroughVms } from "./policy-facts.ts";
@@ -37,10 +40,11 @@ export async function openPolicies(host: Host): Promise<Policies> {
   }
   const isConfigured = (): boolean =>
     served.config.vmPolicy !== OPEN || Object.keys(served.config.policies).length > 0;
+  const hadTable = hasPolicyTable(kernel.sets);
+  if (hadTable && host.health.wasLedgerRebuilt) await closeForgottenVms(host);
   const isRecorded = [ledger.vms.all(), ledger.leases()].some((all) =>
     Iterator.from<{ readonly policy?: string }>(all).some(({ policy }) => policy !== undefined),
   );
-  const hadTable = hasPolicyTable(kernel.sets);
   if (isConfigured() || isRecorded) {
     const first = await activate();
     // An earlier broker's tables know the running VMs' ports, which this broker has not recalled yet.
@@ -82,6 +86,19 @@ export async function openPolicies(host: Host): Promise<Policies> {
       return { ...policyPart(policy), policyInForce: controller.inForceFor(lease) };
     },
   };
+}
+
+/** The kernel still knows which addresses had a restricting policy. A rebuilt ledger must not open them. */
+async function closeForgottenVms({ kernel, services, telemetry }: Host): Promise<void> {
+  const { ledger, leasing } = services;
+  const ips = (kernel.sets.keys(ADDRESS_SETS[4].senders) ?? [])
+    .flatMap((key) => parseIp(key) ?? [])
+    .filter((ip) => ledger.lease(ip)?.policy === undefined);
+  if (ips.length === 0) return;
+  await leasing.submit("LABEL", (state) => decideKeepPolicies(state, ips, () => CLOSED));
+  telemetry.log.warn(
+    `the ledger has lost the policies of ${listFirst(ips, 8)}; those VMs are closed unless a record names their policy`,
+  );
 }
 
 const namesPolicy = (change: Change): boolean =>

@@ -26,6 +26,8 @@ export class Health {
   /** Since when the ledger takes no change, as people read it: ADDs are answered, and all fail. */
   unwritableSince: string | undefined;
   ledger: Omit<LoadedLedger, "records"> = { condition: "missing" };
+  /** The ledger was missing, damaged or restored at the start, so it may lack what the last broker knew. */
+  wasLedgerRebuilt = false;
   setup: readonly NodeItem[] = [];
   readonly #warnings = new Map<
     string,
@@ -116,6 +118,7 @@ export class Health {
 
   /** What was damaged or torn has been put right from evidence; how it was at start stays visible. */
   rebuilt(): void {
+    this.wasLedgerRebuilt ||= this.ledger.condition !== "sound";
     const { detail } = this.ledgerView();
     this.ledger = {
       condition: "sound",

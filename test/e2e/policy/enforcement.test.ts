@@ -1,6 +1,6 @@
 // A VM stays under its policy through everything that its guest, its operator and the broker do.
 
-import { writeFile } from "node:fs/promises";
+import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { answers, macOf, sh } from "#test/e2e/linux-vm.ts";
@@ -188,4 +188,22 @@ test("a policy is refused where the node cannot enforce it", async () => {
   expect([await probe(vm, "tcp", WEB, 80), await probe(vm, "tcp", PRIVATE, 80)]).toEqual(
     RESTRICTED,
   );
+});
+
+test("a lost ledger opens no VM, and a backup brings its policy back", async () => {
+  await using site = await openSite();
+  const { node } = site;
+  const vm = await site.boot(2);
+  await site.setPolicy(vm, "public");
+  const backup = join(node.folder, "backup");
+  await node.cocoonNet("backup", backup);
+  await node.broker.stop();
+  await rm(join(node.paths.state, "ledger"), { recursive: true });
+  await node.broker.start();
+  expect(await reach(vm)).toEqual(["refused", "refused"]);
+  expect(node.broker.logs()).toContain(`the ledger has lost the policies of ${vm.ip}`);
+  await node.broker.stop();
+  await node.cocoonNet("restore", backup, "--yes");
+  await node.broker.start();
+  expect([await probe(vm, "tcp", WEB, 80), await probe(vm, "tcp", PRIVATE, 80)]).toEqual(RESTRICTED);
 });
