@@ -25,14 +25,14 @@ export const policySettings = {
   vmPolicy: setting("text", "vm-policy", z._default(z.string(), OPEN), {
     placeholder: "name",
     meaning:
-      "The network policy of VMs without one of their own: open, closed, public or a name from policies (docs/reference/policies.md). Needs nft.",
+      "The network policy of VMs without one of their own: open, closed, public or a name from policies (docs/policies.md). Needs nft.",
     usedBy: ["daemon"],
   }),
   policies: fileOnly(
     "map",
     "policies",
     z._default(definitions, {}),
-    'Network policies by name, each with the lists out and in (docs/reference/policies.md). The variable takes JSON, such as {"build": {"out": ["dns"]}}.',
+    'Network policies by name, each with the lists out and in (docs/policies.md). The variable takes JSON, such as {"build": {"out": ["dns"]}}.',
     "none",
   ),
 };

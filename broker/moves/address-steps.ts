@@ -199,7 +199,7 @@ export function addressSteps(options: AddressStepOptions) {
     if (policy !== undefined) await policies.activate();
     await leasing.submit("FORGET", (state, moment) => {
       const taken = decideTakeOver(state, pool, { ...lease, ip, until, policy }, moment);
-      const records = policy === undefined ? [] : policyChanges(state, { policy, mac, wakes });
+      const records = policyChanges(state, { policy, mac, wakes });
       return { ...taken, changes: [...records, ...taken.changes] };
     });
     const isLeased = mac !== undefined && ledger.heldByGuest(mac).some((held) => held.ip === ip);

@@ -4,6 +4,7 @@ import type { Ip, Mac } from "#core/address/address.ts";
 import type { Lease } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { type Change, putVm } from "#core/ledger/record.ts";
+import { NODE_DEFAULT, OPEN } from "#core/policy/policy.ts";
 import { Draft } from "./decision-draft.ts";
 import type { Decision } from "./effects.ts";
 
@@ -23,20 +24,26 @@ export function decideKeepPolicies(
   return draft.decision(undefined);
 }
 
-/** A VM that comes from another node with a policy of its own. */
+/** A VM that comes from another node. */
 export interface ArrivingVm {
-  readonly policy: string;
+  /** Its own. Undefined: the default, which both nodes share. */
+  readonly policy: string | undefined;
   readonly mac: Mac | undefined;
   /** The name under which it wakes, perhaps with a new MAC and without its lease. */
   readonly wakes: string | undefined;
 }
 
-/** A record decides before a lease, so this node's records of the VM get its policy. They may be from an earlier stay. */
+/**
+ * A record decides before a lease, so this node's records of the VM get its policy. They may be from an earlier stay.
+ * A VM without a policy keeps a restriction that its manager has set here.
+ */
 export function policyChanges({ vms }: Ledger, { policy, mac, wakes }: ArrivingVm): Change[] {
   const named = wakes ? (vms.get(wakes) ?? { name: wakes, macs: [], sources: [] }) : undefined;
-  return [...new Set([mac && vms.ofMac(mac), named])].flatMap((vm) =>
-    vm === undefined || vms.get(vm.name)?.policy === policy ? [] : putVm({ ...vm, policy }),
-  );
+  return [...new Set([mac && vms.ofMac(mac), named])].flatMap((vm) => {
+    const wanted = policy ?? (vm?.policy === OPEN ? NODE_DEFAULT : undefined);
+    const isDue = vm !== undefined && wanted !== undefined && wanted !== vm.policy;
+    return isDue ? putVm({ ...vm, policy: wanted }) : [];
+  });
 }
 
 /** The store has the policy of an address that has left. */

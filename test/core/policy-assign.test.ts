@@ -4,6 +4,8 @@ import { expect, test } from "vitest";
 import { decodeRecord, encodeRecord } from "#broker/stores/record-codec.ts";
 import { inheritedRecords } from "#cluster/takeover/inherited-leases.ts";
 import { ip } from "#core/address/address.ts";
+import { carriedWith } from "#core/decide/carried-vm.ts";
+import { policyChanges } from "#core/decide/keep-policy.ts";
 import { decideReleaseVm } from "#core/decide/vm-record.ts";
 import type { GuestLease } from "#core/ledger/lease.ts";
 import { Ledger } from "#core/ledger/ledger.ts";
@@ -70,4 +72,19 @@ test("a replacement node gets the policies of records and leases", () => {
   const setup = { epoch: 1, choices: {}, settings: {}, files: {}, blocks: [], records };
   const ledger = ledgerOf(inheritedRecords({ known, setup }, 0, 0));
   expect([ledger.vms.get("a")?.policy, ledger.lease(ip("10.1.1.2"))?.policy]).toEqual(["build", "closed"]);
+});
+
+test.each([
+  ["build", "open", "build"],
+  [undefined, "open", ""],
+  [undefined, "closed", "closed"],
+])("a VM that arrives with %s where its record says %s gets %j", (policy, recorded, wanted) => {
+  const ledger = ledgerOf([record("a", recorded, FIRST)]);
+  ledger.apply(policyChanges(ledger, { policy, mac: FIRST, wakes: undefined }));
+  expect(ledger.vms.get("a")?.policy).toBe(wanted);
+});
+
+test("a record that gives a Cocoon VM its policy by name moves with the address", () => {
+  const ledger = ledgerOf([record("a", "build"), lease({ cocoon: { id: "A", name: "a", nic: 0 } })]);
+  expect(carriedWith(ledger, ip("10.1.1.2"), SECOND)?.record).toMatchObject({ policy: "build" });
 });
