@@ -13,7 +13,7 @@ import {
   connectFromInside,
   silentGuest,
 } from "./ask-guest.ts";
-import { filterPath, findCause, routeOf } from "./causes.ts";
+import { filterPath, findCause, policyOf, routeOf } from "./causes.ts";
 import {
   type GuestNetwork,
   OUTSIDE_IPV6,
@@ -181,6 +181,9 @@ async function judge(probe: Probe, test: GuestTest, seen: Observation): Promise<
     reply.isDelivered ||
     (probe.from.kind === "node" && reply.seen.length > 0 && seen.families.length === 0);
   const code = reply.seen.at(-1)?.headers.dnsCode ?? 0;
+  const [resolver] = request.rules.flatMap((rule) => policyOf(rule, "resolve") ?? []);
+  if (isAnswered && code !== 0 && isDnsAnswer(code) && resolver !== undefined)
+    return done(pathFinding(names, "blocked", `the policy ${resolver} resolves only its domains`));
   // The node has found the target's name, so the VM's server must find it too.
   if (isAnswered && (test.network.hostName === undefined ? !isDnsAnswer(code) : code !== 0))
     return done(

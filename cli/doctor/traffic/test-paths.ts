@@ -134,7 +134,7 @@ async function explain(
       : flow;
   const cause = await findCause(lost, seen, lost === flow ? path.peer : undefined);
   // The flags of a running broker are unknown here, but its rules show them.
-  if (cause.isOurs && path.to === "target")
+  if (cause.isOurs && (path.to === "target" || cause.policy !== undefined))
     return pathFinding(path, "blocked", `by the broker's settings: ${cause.why}`);
   const symptom = failed.error === NO_ANSWER ? "got no answer" : `failed with ${failed.error}`;
   const finding = faultFinding(path, `${what} ${symptom}${lost === arp ? ", at ARP" : ""}`, cause);
