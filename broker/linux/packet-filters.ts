@@ -10,6 +10,7 @@ import {
 import { iptablesRules } from "#broker/firewall/iptables-rules.ts";
 import { nftRules } from "#broker/firewall/nft-rules.ts";
 import { type Blocked, type Path, describeDrop } from "#broker/firewall/paths.ts";
+import { POLICY_TABLES } from "#broker/node/policy-sets.ts";
 import { runCommand } from "./command.ts";
 import { savedRules, unlessNoNftables, unlessNotInstalled } from "./firewall.ts";
 
@@ -59,12 +60,14 @@ export async function readTables(family: Family = 4): Promise<readonly FilterTab
   const listing =
     (await unlessNoNftables(unlessNotInstalled(runCommand("nft", ["-j", "list", "ruleset"])))) ??
     "";
+  // What a policy refuses is no fault of the host, and depends on the VM.
+  const policies = POLICY_TABLES.map((one) => `${one.family} ${one.table}`);
   const skipped = byNft.map(({ name }) => name);
   return [
     ...byNft,
     ...iptablesRules(await savedRules("legacy", family), "iptables-legacy"),
     ...(listing === "" ? [] : nftRules(listing, skipped, family)),
-  ];
+  ].filter(({ name }) => !policies.includes(name));
 }
 
 /** nft's JSON names a rule by its handle; people read the line that has it. */

@@ -45,7 +45,8 @@ export class PolicyTables {
   #text: string | undefined;
   /** False while the tables must be replaced whole. */
   #isIntact = false;
-  #isReplacing = false;
+  /** What nft is writing now. */
+  #writing: "rules" | "tables" | undefined;
 
   constructor(options: PolicyTablesOptions) {
     this.#options = options;
@@ -71,7 +72,8 @@ export class PolicyTables {
 
   /** Sends the changed elements in one batch. */
   flush(): void {
-    if (this.#pending.size === 0 || this.#policies === undefined || this.#isReplacing) return;
+    if (this.#pending.size === 0 || this.#policies === undefined || this.#writing === "tables")
+      return;
     const changes = new Map<string, ElementChange & { keys: string[] }>();
     for (const [id, { set, key, policy }] of this.#pending) {
       if (this.bridgeFailure !== undefined && set.family === DIVERT_TABLE.family) continue;
@@ -100,10 +102,15 @@ export class PolicyTables {
     const rules = { ...wanted, policies: this.#withVanished(wanted.policies) };
     const text = rulesText(POLICY_TABLES, rules, rules.policies);
     if (this.#isIntact && text === this.#text) return;
-    if (this.#isIntact) {
-      const tables = this.bridgeFailure === undefined ? POLICY_TABLES : [POLICY_TABLE];
-      await this.#options.write(rulesText(tables, rules, this.#policies ?? rules.policies));
-    } else await this.#replace(rules);
+    this.#writing = this.#isIntact ? "rules" : "tables";
+    try {
+      if (this.#isIntact) {
+        const tables = this.bridgeFailure === undefined ? POLICY_TABLES : [POLICY_TABLE];
+        await this.#options.write(rulesText(tables, rules, this.#policies ?? rules.policies));
+      } else await this.#replace(rules);
+    } finally {
+      this.#writing = undefined;
+    }
     [this.#text, this.#policies] = [text, rules.policies];
     this.checkWriters(1);
     this.flush();
@@ -111,6 +118,8 @@ export class PolicyTables {
 
   /** Reads the kernel's notifications. `own` is the number of this broker's runs of nft since the last call. */
   checkWriters(own = 0): void {
+    // The notifications of our own write must be counted when it has ended.
+    if (this.#writing !== undefined) return;
     const { sets } = this.#options;
     const writers = sets.writers(POLICY_TABLES);
     if (writers === "lost" ? !hasPolicyTable(sets) : writers > own) this.#lose();
@@ -135,16 +144,11 @@ export class PolicyTables {
     const answers = domainElements(this.#options.sets, allDomains(rules.policies));
     const write = (tables: readonly TableName[]): Promise<void> =>
       this.#options.write(wholeText(tables, rules, [...elements.filter(fitsText), ...answers]));
-    this.#isReplacing = true;
-    try {
-      this.bridgeFailure = await write(POLICY_TABLES).then(
-        () => undefined,
-        (thrown: unknown) => write([POLICY_TABLE]).then(() => asError(thrown)),
-      );
-      this.#isIntact = true;
-    } finally {
-      this.#isReplacing = false;
-    }
+    this.bridgeFailure = await write(POLICY_TABLES).then(
+      () => undefined,
+      (thrown: unknown) => write([POLICY_TABLE]).then(() => asError(thrown)),
+    );
+    this.#isIntact = true;
   }
 
   #lose(): void {

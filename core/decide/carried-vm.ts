@@ -8,7 +8,7 @@ import { putReservation, putVm, reservationKey, vmKey } from "#core/ledger/recor
 import { type ReservationHolder, describeHolder } from "#core/ledger/reservations.ts";
 import { STATIC_UNTIL, isStatic } from "#core/ledger/static-lease.ts";
 import type { VmRecord } from "#core/ledger/vm-records.ts";
-import { userOf } from "#core/ledger/vm.ts";
+import { userOf, vmNameOf } from "#core/ledger/vm.ts";
 import { policyPart } from "#core/policy/policy.ts";
 import type { DecisionTime } from "#core/time.ts";
 import { Draft } from "./decision-draft.ts";
@@ -31,10 +31,13 @@ export function carriedWith(ledger: Ledger, ip: Ip, mac: Mac | undefined): Carri
   const { holder, cluster } = ledger.reservations.at(ip) ?? {};
   if (holder?.kind === "floating") return undefined;
   const user = holder?.kind === "mac" ? holder.name : mac;
-  const record =
-    holder?.kind === "vm" ? ledger.vms.get(holder.name) : user && ledger.vms.ofMac(user);
-  if (record === undefined && holder === undefined) return undefined;
   const lease = ledger.lease(ip);
+  // Cocoon's VM may have its policy by name alone.
+  const named = ledger.vms.get((lease && vmNameOf(lease)) ?? "");
+  const record =
+    (holder?.kind === "vm" ? ledger.vms.get(holder.name) : user && ledger.vms.ofMac(user)) ??
+    (named?.policy ? named : undefined);
+  if (record === undefined && holder === undefined) return undefined;
   return {
     record: record && withoutPorts(record),
     reservation: cluster ? undefined : holder,
@@ -63,6 +66,7 @@ export function decideLeave(ledger: Ledger, ip: Ip, carried: CarriedVm): Decisio
     draft.changes.push({ op: "put", record: { kind: "affinity", affinity: { mac, ip, at } } });
   const isNeeded =
     macs.some((one) => ledger.heldByGuest(one).length + ledger.containersOfMac(one).length > 0) ||
+    ledger.names.ofName(name).some((other) => other.state === "leased" && record.policy) ||
     reservationsOfVm(ledger, name).some((other) => other.ip !== ip) ||
     isFloating;
   if (isNeeded) return draft.decision(undefined);

@@ -40,15 +40,33 @@ function ledgerOf(records: readonly LedgerRecord[]): Ledger {
 }
 
 test.each([
-  ["its own record before its port's", [record("a", "one", FIRST), record("b", "two", SECOND)], "two"],
+  [
+    "its own record before its port's",
+    [record("a", "one", FIRST), record("b", "two", SECOND)],
+    "two",
+  ],
   ["its trusted name", [record("a", "one"), lease({ guest: { vmID: "a" } })], "one"],
   ["not its own host name", [record("a", "open"), lease({ guest: { hostname: "a" } })], "port"],
-  ["the record of the port's first MAC", [record("a", "one", FIRST), lease({ policy: "kept" })], "one"],
+  [
+    "the record of the port's first MAC",
+    [record("a", "one", FIRST), lease({ policy: "kept" })],
+    "one",
+  ],
   ["what its lease has kept", [lease({ policy: "kept" })], "kept"],
-  ["the default, once its policy is cleared", [record("a", "", FIRST), lease({ policy: "kept" })], undefined],
+  [
+    "the default, once its policy is cleared",
+    [record("a", "", FIRST), lease({ policy: "kept" })],
+    undefined,
+  ],
 ])("a second MAC gets %s", (_, records, wanted) => {
   const ledger = ledgerOf(records);
-  const facts = { ledger, records: ledger.vms, relativesOf: () => [FIRST], cniLeasesOf: () => [], policyOfPort: () => "port" };
+  const facts = {
+    ledger,
+    records: ledger.vms,
+    relativesOf: () => [FIRST],
+    cniLeasesOf: () => [],
+    policyOfPort: () => "port",
+  };
   expect(policyOfMac(facts, SECOND)).toBe(wanted);
 });
 
@@ -67,11 +85,22 @@ test("only a record with a policy has the version that 0.3.0 refuses", () => {
 });
 
 test("a replacement node gets the policies of records and leases", () => {
-  const known = [{ ip: ip("10.1.1.2"), state: "leased", mac: SECOND, expiry: "2030-01-01T00:00:00Z", policy: "no name" }];
+  const known = [
+    {
+      ip: ip("10.1.1.2"),
+      state: "leased",
+      mac: SECOND,
+      expiry: "2030-01-01T00:00:00Z",
+      policy: "no name",
+    },
+  ];
   const records = [{ name: "a", macs: [FIRST], sources: [], policy: "build" }];
   const setup = { epoch: 1, choices: {}, settings: {}, files: {}, blocks: [], records };
   const ledger = ledgerOf(inheritedRecords({ known, setup }, 0, 0));
-  expect([ledger.vms.get("a")?.policy, ledger.lease(ip("10.1.1.2"))?.policy]).toEqual(["build", "closed"]);
+  expect([ledger.vms.get("a")?.policy, ledger.lease(ip("10.1.1.2"))?.policy]).toEqual([
+    "build",
+    "closed",
+  ]);
 });
 
 test.each([
@@ -85,6 +114,9 @@ test.each([
 });
 
 test("a record that gives a Cocoon VM its policy by name moves with the address", () => {
-  const ledger = ledgerOf([record("a", "build"), lease({ cocoon: { id: "A", name: "a", nic: 0 } })]);
+  const ledger = ledgerOf([
+    record("a", "build"),
+    lease({ cocoon: { id: "A", name: "a", nic: 0 } }),
+  ]);
   expect(carriedWith(ledger, ip("10.1.1.2"), SECOND)?.record).toMatchObject({ policy: "build" });
 });

@@ -70,7 +70,8 @@ export function expectationOf(path: Path, situation: Situation): Expectation {
   // Guests send all IPv6 unicast through the node.
   // The node routes a restricted VM's traffic.
   const isRestricted = hasPolicies(situation) && (isVm(from) || isVm(to));
-  const staysOnBridge = onBridge && !isolated && !isRestricted && (family === 4 || way === "broadcast");
+  const staysOnBridge =
+    onBridge && !isolated && !isRestricted && (family === 4 || way === "broadcast");
   const bridged = staysOnBridge && !translated;
   const filtered = !bridged || host.bridgeNetfilter === true;
 

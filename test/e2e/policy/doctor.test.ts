@@ -5,7 +5,10 @@ import { PRIVATE, openSite } from "./site.ts";
 import { probe } from "./wire.ts";
 
 type Row = { to: string; result: string; detail: string; state: string };
-const REFUSED = { result: "blocked", detail: expect.stringContaining("the policy public does not allow it") };
+const REFUSED = {
+  result: "blocked",
+  detail: expect.stringContaining("the policy public does not allow it"),
+};
 
 test("doctor --traffic names the policy, and --watch lists the refused destinations", async () => {
   await using site = await openSite({ config: { "vm-policy": "public" } });
@@ -22,5 +25,6 @@ test("doctor --traffic names the policy, and --watch lists the refused destinati
   // Its own test VMs get the default too.
   const paths = await doctor(`--traffic --to ${PRIVATE}:443`);
   expect(paths.filter(({ result }) => result === "fails")).toEqual([]);
+  expect(JSON.stringify(await doctor("--platform local"))).not.toContain("cocoon-net-policy");
   expect(paths).toContainEqual(expect.objectContaining({ to: "vm2", ...REFUSED }));
 });

@@ -205,5 +205,7 @@ test("a lost ledger opens no VM, and a backup brings its policy back", async () 
   await node.broker.stop();
   await node.cocoonNet("restore", backup, "--yes");
   await node.broker.start();
-  expect([await probe(vm, "tcp", WEB, 80), await probe(vm, "tcp", PRIVATE, 80)]).toEqual(RESTRICTED);
+  expect([await probe(vm, "tcp", WEB, 80), await probe(vm, "tcp", PRIVATE, 80)]).toEqual(
+    RESTRICTED,
+  );
 });

@@ -89,6 +89,9 @@ export async function openSite({
     ...inFamilies([...OUTSIDE, DNS]).map(
       (one) => `ip address add ${one} dev lo ${one.includes(":") ? "nodad" : ""}`,
     ),
+    ...inFamilies([NODE_IP]).map(
+      (one) => `ip route add ${one} dev router0 src ${one === NODE_IP ? WEB : six(WEB)}`,
+    ),
     `ip route add ${SUBNET} via ${NODE_IP} src ${WEB}`,
     ...(ipv6
       ? [
