@@ -1,8 +1,6 @@
 // The VMs and pods whose cost is counted. The broker is blocked while they send, so it reads the same batches in every run.
 
-import { close } from "node:fs";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import { messageTypes } from "#broker/dhcp/message.ts";
 import { options, readOption } from "#broker/dhcp/options.ts";
 import { type Packet, decodePacket } from "#broker/dhcp/packet.ts";
@@ -20,6 +18,8 @@ const PARAMETERS = [1, 3, 6, 51];
 /** A reply may wait for a timer of the broker, for so many steps of the virtual clock. */
 const REPLY_STEPS = 100;
 const STEP_MS = 10;
+/** The kernel deletes a group of links much faster than one link after another. */
+const GROUP = "7";
 
 export interface Vm {
   readonly mac: Mac;
@@ -29,6 +29,7 @@ export interface Vm {
 export class Clients implements AsyncDisposable {
   readonly #node: Node;
   readonly #vms: Vm[] = [];
+  #plugged = 0;
   #pods = 0;
 
   constructor(node: Node) {
@@ -38,7 +39,7 @@ export class Clients implements AsyncDisposable {
   /** Creates taps on the bridge. */
   async plug(count: number): Promise<Vm[]> {
     const vms = Array.from({ length: count }, () => {
-      const number = this.#vms.length;
+      const number = this.#plugged++;
       const mac = macFromBytes(Uint8Array.of(0x52, 0x54, 0, 0, number >> 8, number & 0xff));
       const vm = { mac, tap: openTap(this.#node) };
       this.#vms.push(vm);
@@ -87,9 +88,16 @@ export class Clients implements AsyncDisposable {
     await broker.rest();
   }
 
-  /** The kernel takes tens of milliseconds to delete a tap, so several are closed at once. */
-  async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.#vms.map(({ tap }) => promisify(close)(tap.fd)));
+  async deleteAll(): Promise<void> {
+    const taps = this.#vms.splice(0).map(({ tap }) => tap);
+    const grouping = taps.map(({ name }) => `link set ${name} group ${GROUP}\n`).join("");
+    const input = `${grouping}link delete group ${GROUP}\n`;
+    if (taps.length > 0) await this.#node.namespace.exec(["ip", "-batch", "-"], { input });
+    for (const tap of taps) tap[Symbol.dispose]();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.deleteAll();
   }
 }
 

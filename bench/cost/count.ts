@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 import { callsReader } from "./calls.ts";
-import { type Interval, type Phase, play } from "./scenario.ts";
+import { type Interval, type Phase, SCENARIOS, type Scenario } from "./scenario.ts";
 import { readSystemCalls, straceInto } from "./system-calls.ts";
 
 export const CALLS = "calls";
@@ -17,8 +17,20 @@ export interface Cost {
 }
 export type Costs = ReadonlyMap<Phase, Cost>;
 
+const inEachScenario =
+  (count: (play: Scenario, dist: string) => Promise<Costs>) =>
+  async (dist: string): Promise<Costs> => {
+    const costs: [Phase, Cost][] = [];
+    for (const play of SCENARIOS) costs.push(...(await count(play, dist)));
+    return new Map(costs);
+  };
+
 /** JavaScript calls, system calls and bytes written to files. */
-export async function countCalls(dist: string): Promise<Costs> {
+export const countCalls = inEachScenario(callsIn);
+/** Machine instructions outside the kernel, with the code caches and the optimising compilers. */
+export const countInstructions = inEachScenario(instructionsIn);
+
+async function callsIn(play: Scenario, dist: string): Promise<Costs> {
   await using folder = await temporaryFolder();
   const [coverage, log] = [join(folder.path, "coverage"), join(folder.path, "strace")];
   const { intervals, threads } = await play(dist, folder.path, {
@@ -48,8 +60,7 @@ export async function countCalls(dist: string): Promise<Costs> {
   });
 }
 
-/** Machine instructions outside the kernel, with the code caches and the optimising compilers. */
-export async function countInstructions(dist: string): Promise<Costs> {
+async function instructionsIn(play: Scenario, dist: string): Promise<Costs> {
   await using folder = await temporaryFolder();
   const dump = join(folder.path, "callgrind");
   const options = [`--callgrind-out-file=${dump}`, "--dump-before=uv_os_getpriority"];

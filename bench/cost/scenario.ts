@@ -1,12 +1,14 @@
-// The work that is counted: a broker restarts on a node with running VMs, idles, and then serves new VMs and pods.
+// The work that is counted: on a node with running VMs, and on a node whose pool has wrapped.
 
 import { uptime } from "node:os";
 import { namespaces } from "#test/kit/namespaces.ts";
 import { layOutNode } from "#test/kit/node.ts";
-import { Clients } from "./clients.ts";
+import { Clients, type Vm } from "./clients.ts";
 import { DrivenBroker, type Instrument } from "./driven-broker.ts";
 
-const POOL = ["--subnet", "10.88.0.0/21", "--pool-size", "2000"];
+const LARGE_POOL = ["--subnet", "10.88.0.0/21", "--pool-size", "2000"];
+const SMALL_POOL = ["--subnet", "10.88.0.0/24"];
+const SMALL_POOL_SIZE = 253;
 /** The VMs that run at the restart, and those of the storm. */
 const FULL_NODE = 140;
 /** A lone VM, an ADD and an attach are repeated, because some repeats coincide with periodic work. */
@@ -29,6 +31,8 @@ export const PHASES = {
   attach: "`vm attach`",
   attached: "an attached VM: DISCOVER to ACK",
   add: "a CNI ADD",
+  reuse: "a lone VM on a wrapped /24: DISCOVER to ACK",
+  reattach: "`vm attach` on a wrapped /24",
 };
 export type Phase = keyof typeof PHASES;
 
@@ -45,36 +49,55 @@ export interface Played {
   readonly threads: readonly string[];
 }
 
-export async function play(dist: string, folder: string, instrument: Instrument): Promise<Played> {
-  await using net = await namespaces("node", "pods");
-  const node = await layOutNode({ namespace: net.node, folder, dist });
-  await net.node.exec(["sysctl", "--quiet", "--ignore", "--write", ...QUIET_IPV6]);
-  const platform = ["--platform", "local", "--node-name", "bench"];
-  await node.cocoonNet("adopt", ...platform, ...POOL, "--manage-iptables");
-  await using clients = new Clients(node);
+export type Scenario = (dist: string, folder: string, instrument: Instrument) => Promise<Played>;
 
-  const origin = { wall: Date.now(), boot: Math.floor(uptime() * 1_000) };
-  await using killed = await DrivenBroker.start(node, dist, origin);
-  const running = await killed.whileBlocked(() => clients.plug(FULL_NODE));
-  await killed.advance(BOOT_MS);
-  await clients.lease(killed, running);
-  const first = await killed.whileBlocked(() => clients.plug(1));
-  await killed.advance(AFTER_MS);
-  await killed[Symbol.asyncDispose]();
+/** The observed broker and its clients. */
+interface Stage {
+  readonly broker: DrivenBroker;
+  readonly clients: Clients;
+  /** The namespace of the pods. */
+  readonly netns: string;
+  /** Ends an interval. */
+  readonly end: (phase?: Phase, shares?: number) => Promise<void>;
+  /** Creates taps, and lets their VMs boot. */
+  readonly plug: (count: number) => Promise<Vm[]>;
+}
 
-  await using broker = await DrivenBroker.start(node, dist, killed.clocks, instrument);
-  const intervals: Interval[] = [];
-  const end = async (phase?: Phase, shares = 1): Promise<void> => {
-    await broker.mark();
-    intervals.push({ phase, shares });
+/** An unobserved broker serves so many VMs and is killed. `act` begins when the observed one has started. */
+const afterRestart =
+  (pool: readonly string[], count: number, act: (stage: Stage) => Promise<void>): Scenario =>
+  async (dist, folder, instrument) => {
+    await using net = await namespaces("node", "pods");
+    const node = await layOutNode({ namespace: net.node, folder, dist });
+    await net.node.exec(["sysctl", "--quiet", "--ignore", "--write", ...QUIET_IPV6]);
+    const platform = ["--platform", "local", "--node-name", "bench"];
+    await node.cocoonNet("adopt", ...platform, ...pool, "--manage-iptables");
+    await using clients = new Clients(node);
+    const plugInto = async (broker: DrivenBroker, taps: number): Promise<Vm[]> => {
+      const vms = await broker.whileBlocked(() => clients.plug(taps));
+      await broker.advance(BOOT_MS);
+      return vms;
+    };
+
+    const origin = { wall: Date.now(), boot: Math.floor(uptime() * 1_000) };
+    await using killed = await DrivenBroker.start(node, dist, origin);
+    await clients.lease(killed, await plugInto(killed, count));
+    await killed.advance(AFTER_MS);
+    await killed[Symbol.asyncDispose]();
+
+    await using broker = await DrivenBroker.start(node, dist, killed.clocks, instrument);
+    const intervals: Interval[] = [];
+    const end: Stage["end"] = async (phase, shares = 1) => {
+      await broker.mark();
+      intervals.push({ phase, shares });
+    };
+    await act({ broker, clients, netns: net.pods.path, end, plug: (taps) => plugInto(broker, taps) });
+    return { intervals, threads: broker.threads };
   };
-  const plug = async (count: number) => {
-    const vms = await broker.whileBlocked(() => clients.plug(count));
-    await broker.advance(BOOT_MS);
-    return vms;
-  };
+
+async function busyNode({ broker, clients, netns, end, plug }: Stage): Promise<void> {
   await end("start");
-  await clients.lease(broker, first);
+  await clients.lease(broker, await plug(1));
   await broker.advance(5_000);
   await end();
 
@@ -109,9 +132,31 @@ export async function play(dist: string, folder: string, instrument: Instrument)
   }
   for (let repeat = 0; repeat < REPEATS; repeat++) {
     await end();
-    await clients.addPod(broker, net.pods.path);
+    await clients.addPod(broker, netns);
     await end("add");
     await broker.advance(BOOT_MS);
   }
-  return { intervals, threads: broker.threads };
 }
+
+/** Every address is leased to a deleted VM. */
+async function wrappedPool({ broker, clients, end, plug }: Stage): Promise<void> {
+  await broker.whileBlocked(() => clients.deleteAll());
+  await broker.advance(5_000);
+  for (const vm of await plug(REPEATS)) {
+    await end();
+    await clients.lease(broker, [vm]);
+    await end("reuse");
+    await broker.advance(BOOT_MS);
+  }
+  for (const vm of await plug(REPEATS)) {
+    await end();
+    if (!(await clients.attach(broker, vm))) break;
+    await end("reattach");
+    await broker.advance(BOOT_MS);
+  }
+}
+
+export const SCENARIOS: readonly Scenario[] = [
+  afterRestart(LARGE_POOL, FULL_NODE, busyNode),
+  afterRestart(SMALL_POOL, SMALL_POOL_SIZE, wrappedPool),
+];
