@@ -1,10 +1,13 @@
 // The VMs and pods whose cost is counted. The broker is blocked while they send, so it reads the same batches in every run.
 
+import { release } from "node:os";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { messageTypes } from "#broker/dhcp/message.ts";
 import { options, readOption } from "#broker/dhcp/options.ts";
 import { type Packet, decodePacket } from "#broker/dhcp/packet.ts";
 import { type Mac, ipv4FromUint, macFromBytes } from "#core/address/address.ts";
+import { within } from "#io/wait.ts";
 import { askSocket } from "#test/kit/broker-process.ts";
 import { type ClientPacket, clientPacket } from "#test/kit/client-packet.ts";
 import { replyIn, requestFrame } from "#test/kit/dhcp-wire.ts";
@@ -18,6 +21,10 @@ const PARAMETERS = [1, 3, 6, 51];
 /** A reply may wait for a timer of the broker, for so many steps of the virtual clock. */
 const REPLY_STEPS = 100;
 const STEP_MS = 10;
+/** A call without an answer after this real time may be waiting for a timer of the broker. */
+const PATIENCE_MS = 2_000;
+/** The kernel reports a new carrier up to a second late. Since Linux 6.8, a query of the link makes it report at once. */
+const CARRIER_MS = release().localeCompare("6.8", "en", { numeric: true }) < 0 ? 1_200 : 0;
 /** The kernel deletes a group of links much faster than one link after another. */
 const GROUP = "7";
 
@@ -45,9 +52,9 @@ export class Clients implements AsyncDisposable {
       this.#vms.push(vm);
       return vm;
     });
-    // The kernel reports a new carrier up to a second late, unless the link is queried.
     const input = vms.map(({ tap }) => `link show ${tap.name}\n`).join("");
     await this.#node.namespace.exec(["ip", "-batch", "-"], { input });
+    await delay(CARRIER_MS);
     return vms;
   }
 
@@ -66,8 +73,10 @@ export class Clients implements AsyncDisposable {
   /** False if this revision has no `vm attach`. */
   async attach(broker: DrivenBroker, { mac, tap }: Vm): Promise<boolean> {
     const path = `/v1/vms/vm-${tap.name}/ports/${tap.name}`;
-    const { status, body } = await askSocket(this.#node.paths.socket, "PUT", path, { mac });
-    await broker.rest();
+    const { status, body } = await answerOf(
+      broker,
+      askSocket(this.#node.paths.socket, "PUT", path, { mac }),
+    );
     if (status >= 300 && status !== 404) throw broker.failure(`${path}: ${JSON.stringify(body)}`);
     return status !== 404;
   }
@@ -84,8 +93,7 @@ export class Clients implements AsyncDisposable {
       CNI_IFNAME: "eth0",
       CNI_PATH: plugins,
     };
-    await run([join(plugins, "cocoon-ipam")], { env, input });
-    await broker.rest();
+    await answerOf(broker, run([join(plugins, "cocoon-ipam")], { env, input }));
   }
 
   async deleteAll(): Promise<void> {
@@ -99,6 +107,18 @@ export class Clients implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return this.deleteAll();
   }
+}
+
+/** The call's own time limit ends the wait. */
+async function answerOf<Answer>(broker: DrivenBroker, call: Promise<Answer>): Promise<Answer> {
+  const answered = call.then(
+    () => true,
+    () => true,
+  );
+  for (let wait = PATIENCE_MS; !(await within(wait, answered, () => false)); wait = STEP_MS)
+    await broker.advance(STEP_MS);
+  await broker.rest();
+  return call;
 }
 
 async function exchange(

@@ -2,13 +2,15 @@
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { CALLS, type Costs } from "./count.ts";
-import { figure } from "./report.ts";
+import { costTable, figure } from "./report.ts";
 import type { Phase } from "./scenario.ts";
 
 /** The other phases depend on the kernel's link messages, or on how the output of `nft` and `iptables-save` arrives. */
-const STABLE: readonly Phase[] = ["start", "lone", "storm", "attached", "add"];
+const STABLE: readonly Phase[] = ["start", "lone", "storm", "attach", "attached", "add", "reuse"];
 const TOLERANCE_PERCENT = 3;
 const FILE = new URL("recorded.json", import.meta.url);
+const PAGE = new URL("../../docs/performance.md", import.meta.url);
+const TABLE = /(?<=<!-- counts -->\n\n)(?:\|.*\n)+/;
 
 export type Recorded = Partial<Record<Phase, number>>;
 
@@ -19,7 +21,14 @@ export interface Verdict {
 
 export const readRecorded = (): Recorded => JSON.parse(readFileSync(FILE, "utf8"));
 
-export function record(runs: readonly Costs[]): void {
+/** Records the highest count of the runs, and puts the first run on the performance page. */
+export function record(runs: readonly [Costs, ...Costs[]]): void {
+  const page = readFileSync(PAGE, "utf8");
+  if (!TABLE.test(page)) throw new Error("the page has no table after <!-- counts -->");
+  writeFileSync(
+    PAGE,
+    page.replace(TABLE, () => costTable(runs[0])),
+  );
   const counts = STABLE.map(
     (phase) => [phase, Math.ceil(Math.max(...callsOf(runs, phase)))] as const,
   );

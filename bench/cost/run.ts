@@ -1,6 +1,6 @@
 // `node bench/cost/run.ts [--base REVISION] [--instructions] [--rows N] [--check | --record] [PHASE...]` counts the broker's work.
 // It lists the largest functions of each PHASE, or with --base those that changed most. REVISION may be a built checkout's folder.
-// --check fails if a count exceeds recorded.json, and --record rewrites that file.
+// --check fails if a count exceeds recorded.json, and --record rewrites that file and the table in docs/performance.md.
 
 import { parseArgs } from "node:util";
 import { buildRevision } from "#bench/checkout.ts";

@@ -91,7 +91,13 @@ const afterRestart =
       await broker.mark();
       intervals.push({ phase, shares });
     };
-    await act({ broker, clients, netns: net.pods.path, end, plug: (taps) => plugInto(broker, taps) });
+    await act({
+      broker,
+      clients,
+      netns: net.pods.path,
+      end,
+      plug: (taps) => plugInto(broker, taps),
+    });
     return { intervals, threads: broker.threads };
   };
 
