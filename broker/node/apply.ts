@@ -64,7 +64,8 @@ export async function applyNode(network: NodeNetwork, ports: NodePorts): Promise
   if (error === undefined) return makeSteps(network, ports, made);
   // IPv4 stays in service.
   const report = await makeSteps({ ...network, ipv6Prefix: undefined, refusesIpv6: true }, ports);
-  return { ...report, problems: [...report.problems, { item: "IPv6", error }] };
+  const others = report.problems.filter(({ item }) => !item.startsWith("ip6tables mangle"));
+  return { ...report, problems: [...others, { item: "IPv6", error }] };
 }
 
 /** The kernel cannot stop IPv6 forwarding for one interface, so the bridge gets IPv6 only once these rules stand. */

@@ -50,6 +50,7 @@ const SAMPLES = [
   "etcd://x:1",
   "https://x",
   "150=ip:10.9.0.9",
+  "nat",
   "public",
   '{"build": {"out": ["dns"]}}',
 ];
