@@ -18,6 +18,8 @@ import type { PrefixChanges } from "#broker/ipv6/prefix-changes.ts";
 import { createKeeper } from "#broker/keeper.ts";
 import type { PortMtus } from "#broker/linux/port-mtu.ts";
 import { hasIpv6DefaultRoute } from "#broker/linux/routing.ts";
+import { sysctls } from "#broker/linux/sysctl.ts";
+import { ipv6OffKey } from "#broker/node/ipv6.ts";
 import type { FollowedDhcpSettings } from "#broker/setup/dhcp-settings.ts";
 import { ipv6Resolvers } from "#broker/setup/ipv6-resolvers.ts";
 import type { Host } from "./open.ts";
@@ -80,8 +82,10 @@ export async function serveIpv6(
       const hasFirewall = ipv4.routes.some(
         (route) => route.destination.length === 0 && route.router,
       );
+      // The set-up turns IPv6 off on the bridge while its drop rules cannot be written.
+      const isOff = sysctls.read(ipv6OffKey(host.config.bridge)) === "1";
       const hasDefaultRoute =
-        ipv6 !== undefined && !hasFirewall && (await hasIpv6DefaultRoute(netlink));
+        ipv6 !== undefined && !hasFirewall && !isOff && (await hasIpv6DefaultRoute(netlink));
       // Without a prefix, the advertisement ends the default route that VMs got with an earlier one.
       const advertises = ipv6 !== undefined || changes.hasOld();
       await router.update(

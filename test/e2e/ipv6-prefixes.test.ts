@@ -126,3 +126,20 @@ test("after a change of the setting, connections from old addresses fail at once
   await node.cocoonNet("teardown", "--force", "--yes");
   expect(await sh(node, "nft list tables")).not.toContain("cocoon-net");
 });
+
+test("VMs lose their default route while the node cannot write its IPv6 drop rules", async () => {
+  let broken = "";
+  await using node = await startNode({
+    adopt: ["--manage-iptables", "--ipv6-prefix", "fd00:94::/64", "--drop-cidr", `${FAR}/128`],
+    async prepare({ env, folder }) {
+      broken = join(folder, "ip6tables-nft-restore");
+      env["PATH"] = `${folder}:${process.env["PATH"]}`;
+    },
+  });
+  await wireUplink(node);
+  const vm = await bootVm(node, 20);
+  await shown(vm, "ip -6 route show default").toContain("via fe80::1");
+  await writeFile(broken, "#!/bin/sh\nexit 1\n", { mode: 0o755 });
+  await sh(node, "ip6tables -t mangle -F");
+  await shown(vm, "ip -6 route show default").toBe("");
+});
