@@ -22,7 +22,7 @@ export const sysctls: NodeSysctls = {
     try {
       writeFileSync(`/proc/sys/${key}`, `${value}\n`);
     } catch (thrown) {
-      throw failure(`write ${value} to`, key, thrown);
+      throw failure(`write ${value} to`, key, thrown, value);
     }
   },
 };
@@ -67,11 +67,17 @@ export function openSysctls(): NodeSysctls & Disposable {
   };
 }
 
-function failure(what: string, key: string, cause: unknown): BrokerError {
+function failure(what: string, key: string, cause: unknown, value?: number | string): BrokerError {
+  // A link's name may hold a dot, and sysctl then needs the slashes.
+  const name = key.includes(".") ? key : key.replaceAll("/", ".");
+  const hint =
+    value === undefined
+      ? `read it on the host: sysctl ${name}`
+      : `set it on the host: sysctl -w ${name}=${value}`;
   const denied = hasCode(cause, "EACCES", "EPERM", "EROFS");
   return new BrokerError(
     denied ? "permission-denied" : "system-failure",
     `cannot ${what} /proc/sys/${key}: ${asError(cause).message}`,
-    { cause, hint: `set it on the host: sysctl -w ${key.replaceAll("/", ".")}` },
+    { cause, hint },
   );
 }

@@ -41,6 +41,7 @@ test("the remedy for firewalld opens only what VMs need", async () => {
   });
   await expect.poll(() => lab.reaches(vm)).toBe(true);
   await node.vms.boot(mac(7));
+  expect((await node.status()).warnings.join()).not.toContain("keeps changing");
   const { faults } = await lab.trace("db", "--to", `${GATEWAY}:9000`);
   expect(faults).toMatchObject([
     { detail: expect.stringMatching(/table inet firewalld, .*reject/) },

@@ -35,3 +35,15 @@ test("few files stay open, however many settings are read", () => {
   }
   expect(openFiles()).toBe(before);
 });
+
+test("the hint after a failed write has the value, and works for a link with a dot in its name", () => {
+  using sysctls = openSysctls();
+  const key = "net/ipv4/conf/br0.7/proxy_arp";
+  const command = `sysctl -w ${key}=1`;
+  expect(() => sysctls.write(key, "1")).toThrow(
+    expect.objectContaining({ hint: `set it on the host: ${command}` }),
+  );
+  run("ip link add br0.7 type bridge");
+  run(command);
+  expect(sysctls.read(key)).toBe("1");
+});
