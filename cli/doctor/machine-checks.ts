@@ -1,7 +1,7 @@
 // What doctor checks of the machine itself: rights, kernel, programs, container runtime, disk and clock.
 
 import { containerNetwork, guestNetwork } from "#conflist/conflist.ts";
-import { defaultNetwork, keptDefault, keptInWords } from "#conflist/default-network.ts";
+import { defaultNetwork, earlierNetwork, keptDefault, keptInWords } from "#conflist/default-network.ts";
 import type { DoctorConfig, MachineFacts } from "./machine-facts.ts";
 import { type Finding, asFinding, findingOf, ok, skipped } from "#core/problems/finding.ts";
 import { joinRemedies } from "#core/problems/row.ts";
@@ -89,10 +89,13 @@ export function checkDefaultNetwork(facts: MachineFacts, config: DoctorConfig): 
     return withoutConflists(facts, `no CNI configuration in ${config.cniConfDir}`);
   if (first.network === containerNetwork.network)
     return ok("default network", `${first.network} (${first.fileName})`);
+  const isWritten = networks.some(({ network }) => network === containerNetwork.network);
+  if (isWritten && first.delegatesTo !== undefined && earlierNetwork(networks) === undefined)
+    return ok("default network", `${first.network} (${first.fileName}), which leads to cocoon-net`);
   const kept = keptDefault(networks, pool?.makeDefault);
   if (kept !== undefined) return findingOf("default network", { why: keptInWords(kept) });
   const why = `containers use ${first.network} (${first.fileName}), not cocoon-net`;
-  return networks.some(({ network }) => network === containerNetwork.network)
+  return isWritten
     ? findingOf("default network/other", { why })
     : withoutConflists(facts, why);
 }

@@ -91,6 +91,17 @@ test.each<[string, Partial<MachineFacts>, string, string]>([
     "warning",
     "flannel",
   ],
+  [
+    "default network",
+    {
+      networks: [
+        { fileName: "00-multus.conf", network: "multus", delegatesTo: "next" },
+        { fileName: "29-cocoon-net.conflist", network: "cocoon-net" },
+      ],
+    },
+    "ok",
+    "leads to cocoon-net",
+  ],
   ["default network", { networks: [] }, "warning", "/etc/cni/net.d"],
   [
     "default network",
