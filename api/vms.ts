@@ -8,6 +8,8 @@ export const vmRequest = z.object({
   sources: z.optional(z.array(z.string())),
   /** Empty: the node's default. */
   policy: z.optional(z.string()),
+  /** A record that holds only some of `macs` is replaced, instead of causing a refusal. */
+  rename: z.optional(z.boolean()),
 });
 export type VmRequest = z.infer<typeof vmRequest>;
 

@@ -41,7 +41,7 @@ export const routes = [
     method: "PUT",
     path: "/v1/vms/{name}",
     name: "setVm",
-    body: ["macs", "sources", "policy"],
+    body: ["macs", "sources", "policy", "rename"],
     isStrict: true,
   },
   { method: "DELETE", path: "/v1/vms/{name}", name: "removeVm" },

@@ -6,6 +6,7 @@ import type { Ip, Mac } from "#core/address/address.ts";
 import { type NodeSite, sourceFault } from "#core/address/node-site.ts";
 import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
 import { unlessUnenforceable } from "#core/decide/policy-obstacle.ts";
+import { decideRenameVm } from "#core/decide/rename-vm.ts";
 import {
   decideReleaseVm,
   decideRemoveVm,
@@ -73,8 +74,9 @@ export function createVmHandlers(options: VmHandlerOptions): VmHandlers {
       const { policy } = data;
       if (policy !== undefined) await admitPolicy(policies, policy);
       const change = { name, macs, sources: prefixes?.map(formatPrefix), policy };
+      const decide = data.rename === true ? decideRenameVm : decideSetVm;
       const outcome = await leasing.submit("RESERVE", (state) =>
-        unlessUnenforceable(state, decideSetVm(state, change), policies?.routers() ?? []),
+        unlessUnenforceable(state, decide(state, change), policies?.routers() ?? []),
       );
       if (outcome instanceof BrokerError) throw outcome;
       await policies?.enforced();

@@ -56,6 +56,7 @@ export function vmCommand(context: Context): Command {
     SET_NOTES,
   )
     .option("--mac <macs>", "its MACs, first interface first", collect)
+    .option("--rename", "replace a record of another name that holds nothing but these MACs")
     .option("--source <cidrs>", "further prefixes from which it may send; '' for none", collect)
     .option(
       "--policy <name>",
@@ -68,12 +69,13 @@ export function vmCommand(context: Context): Command {
         mac: macs,
         source: sources,
         policy,
-      } = set.opts<{ mac?: string[]; source?: string[]; policy?: string }>();
+        rename,
+      } = set.opts<{ mac?: string[]; source?: string[]; policy?: string; rename?: true }>();
       if ((macs ?? sources ?? policy) === undefined)
         throw new BrokerError("invalid-request", "nothing to set", {
           hint: "give --mac, --source or --policy",
         });
-      const vm = await client.setVm(name, { macs, sources, policy });
+      const vm = await client.setVm(name, { macs, sources, policy, rename });
       for (const warning of vm.warnings ?? []) context.terminal.err(`warning: ${warning}\n`);
       if (vm.macs.length === 0 && vm.sources.length > 0)
         context.terminal.err(

@@ -1,7 +1,12 @@
 // What doctor checks of the machine itself: rights, kernel, programs, container runtime, disk and clock.
 
 import { containerNetwork, guestNetwork } from "#conflist/conflist.ts";
-import { defaultNetwork, earlierNetwork, keptDefault, keptInWords } from "#conflist/default-network.ts";
+import {
+  defaultNetwork,
+  earlierNetwork,
+  keptDefault,
+  keptInWords,
+} from "#conflist/default-network.ts";
 import type { DoctorConfig, MachineFacts } from "./machine-facts.ts";
 import { type Finding, asFinding, findingOf, ok, skipped } from "#core/problems/finding.ts";
 import { joinRemedies } from "#core/problems/row.ts";
@@ -95,9 +100,7 @@ export function checkDefaultNetwork(facts: MachineFacts, config: DoctorConfig): 
   const kept = keptDefault(networks, pool?.makeDefault);
   if (kept !== undefined) return findingOf("default network", { why: keptInWords(kept) });
   const why = `containers use ${first.network} (${first.fileName}), not cocoon-net`;
-  return isWritten
-    ? findingOf("default network/other", { why })
-    : withoutConflists(facts, why);
+  return isWritten ? findingOf("default network/other", { why }) : withoutConflists(facts, why);
 }
 
 function withoutConflists({ pool, brokerState }: MachineFacts, why: string): Finding {

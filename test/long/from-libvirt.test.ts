@@ -9,7 +9,7 @@ import { joinUplink } from "#test/kit/node.ts";
 import { run } from "#test/kit/process.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
-import { commandsBySection } from "#test/packaging/guide-page.ts";
+import { commandsOf } from "#test/packaging/install-page.ts";
 import { serviceHost } from "#test/packaging/service-host.ts";
 import { PREPARE_LIBVIRT } from "./prepare-libvirt.ts";
 
@@ -18,7 +18,7 @@ const MACS = { db: "52:54:00:49:00:01", web: "52:54:00:49:00:02" };
 const STATIC = "192.168.122.5";
 const NETWORK = `<network><name>default</name><forward mode='nat'/><bridge name='virbr0' stp='off'/>
 <ip address='192.168.122.1' netmask='255.255.255.0'><dhcp><range start='192.168.122.100' end='192.168.122.254'/>
-<host mac='${MACS.db}' name='db' ip='${STATIC}'/></dhcp></ip></network>`;
+<host mac='${MACS.db}' name='db.lab.example' ip='${STATIC}'/></dhcp></ip></network>`;
 
 const domain = (name: string, mac: string, initramfs: string) =>
   `<domain type='qemu'><name>${name}</name><memory unit='MiB'>160</memory>
@@ -47,7 +47,7 @@ test("running VMs keep their addresses, and get them again after a restart", asy
     );
 
   await sh(PREPARE_LIBVIRT);
-  undo.use(host.spawn(["libvirtd"]));
+  const libvirtd = undo.use(host.spawn(["libvirtd"]));
   await succeeds("virsh list");
   await writeFile(host.path("/run/network.xml"), NETWORK);
   undo.defer(async () => void (await host.attempt("virsh net-destroy default".split(" "))));
@@ -62,12 +62,15 @@ test("running VMs keep their addresses, and get them again after a restart", asy
   for (const ip of addresses) await succeeds(`ping -c1 -W1 ${ip}`);
   const gatewayMac = await sh("cat /sys/class/net/virbr0/address");
 
-  for (const command of [...(await commandsBySection("from-libvirt.md")).values()].flat()) {
-    if (command.startsWith("systemctl")) {
-      const broker = undo.use(host.spawn(["cocoon-net", "daemon"]));
-      await waitFor(() => broker.stderr().includes('"msg":"serving"'), { what: "the broker" });
-    } else await sh(command);
-  }
+  const page = await readFile(resolve(import.meta.dirname, "../../docs/from-libvirt.md"), "utf8");
+  const script = Array.from(page.matchAll(/^```sh\n(.*?)^```/gms), ([, block]) => block).join("");
+  const [before = "", after = ""] = script.split(/^systemctl .*$/m);
+  await sh(before);
+  const broker = undo.use(host.spawn(["cocoon-net", "daemon"]));
+  await waitFor(() => broker.stderr().includes('"msg":"serving"'), { what: "the broker" });
+  await sh(after);
+  // The last step also passes for a network without static hosts.
+  await sh(`sed -i '/<host /d' default.xml\n${after}`);
   expect(await sh("cat /sys/class/net/cni0/address")).toBe(gatewayMac);
   for (const ip of addresses) await succeeds(`ping -c1 -W1 ${ip}`);
   const { leases } = leasesAnswer.parse((await host.ask("GET", "/v1/leases")).body);
@@ -75,6 +78,13 @@ test("running VMs keep their addresses, and get them again after a restart", asy
     [MACS.db]: addresses[0],
     [MACS.web]: addresses[1],
   });
+
+  const hook = await commandsOf("libvirt", "hypervisors.md");
+  await sh(hook.find((command) => command.includes("/etc/libvirt/hooks"))!);
+  await libvirtd[Symbol.asyncDispose]();
+  undo.use(host.spawn(["libvirtd"]));
+  for (const name of Object.keys(MACS)) await succeeds(`cocoon-net vm list | grep '^${name} '`);
+  for (const ip of addresses) await succeeds(`ping -c1 -W1 ${ip}`);
 
   await sh("virsh destroy db && rm db.console && virsh start db");
   expect(await leaseOf("db")).toBe(STATIC);

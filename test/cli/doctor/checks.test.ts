@@ -91,17 +91,6 @@ test.each<[string, Partial<MachineFacts>, string, string]>([
     "warning",
     "flannel",
   ],
-  [
-    "default network",
-    {
-      networks: [
-        { fileName: "00-multus.conf", network: "multus", delegatesTo: "next" },
-        { fileName: "29-cocoon-net.conflist", network: "cocoon-net" },
-      ],
-    },
-    "ok",
-    "leads to cocoon-net",
-  ],
   ["default network", { networks: [] }, "warning", "/etc/cni/net.d"],
   [
     "default network",
@@ -161,4 +150,12 @@ test("a bridge with the gateways of all blocks is ours, one with a stranger's ad
   expect(judged("10.88.100.1/24", "10.7.0.1/28", "10.244.0.1/24")).toMatchObject([
     { check: "bridge cni0", state: "problem" },
   ]);
+});
+
+test("Multus in front of our network is no fault", () => {
+  const multus = { fileName: "00-multus.conf", network: "multus", delegatesTo: "next" } as const;
+  const ours = { fileName: "29-cocoon-net.conflist", network: "cocoon-net" };
+  const other = { fileName: "10-calico.conflist", network: "calico" };
+  expect(wrong({ networks: [multus, ours] })).toEqual([]);
+  expect(wrong({ networks: [multus, other, ours] })).toMatchObject([{ check: "default network" }]);
 });
