@@ -8,13 +8,14 @@ import {
   formatPrefix,
   overlaps,
 } from "#core/address/prefix.ts";
-import { twinPrefix } from "#core/address/twin.ts";
+import { twinBits, twinPrefix } from "#core/address/twin.ts";
 import type { HostRouting, Peer, PeerList } from "#core/cluster/peer-routes.ts";
+import { uniqueSources } from "#core/cluster/peer-sources.ts";
 import type { RecordedBlock } from "#core/moves/restore.ts";
 import type { Keeper } from "#broker/keeper.ts";
 import { clusterPrefixOf } from "#cluster/ipv6-prefix.ts";
 import { type Keys, parseBlock } from "#cluster/keys.ts";
-import { MAX_NETWORKS, readPeer, writePeer } from "#cluster/peers.ts";
+import { MAX_NETWORKS, MAX_SOURCES, readPeer, writePeer } from "#cluster/peers.ts";
 import { type ClusterConfig, readBlock, readDispute } from "#cluster/records.ts";
 import type { Entry } from "#cluster/store.ts";
 import type { StoreLink } from "./store-link.ts";
@@ -24,6 +25,7 @@ export interface PeerFeedOptions {
   /** The interface whose address the other nodes route through. */
   readonly nic: string;
   readonly addresses: () => Promise<HostRouting["addresses"]>;
+  readonly sources?: () => readonly Prefix[];
   readonly set: (list: PeerList | undefined) => void;
   readonly ipv6?: {
     readonly nextHops: () => Promise<Pick<Peer, "linkLocal" | "ipv6Address">>;
@@ -59,6 +61,7 @@ export function feedPeers(
         epoch: member.epoch,
         address: outside ?? ofNic[0],
         networks: networks.slice(0, MAX_NETWORKS),
+        sources: options.sources?.().slice(0, MAX_SOURCES) ?? [],
         ...(prefix && (await options.ipv6?.nextHops())),
       });
       return [{ key: central.keys.peers(options.node), value }];
@@ -89,14 +92,36 @@ export function feedPeers(
       const blocks = blocksIn(entries, keys);
       noteBlocks?.(config.id, blocks);
       const peers = peersIn(entries, blocks, keys, options.node, ownEpoch());
-      const list = { ranges: config.parents, reserved: config.reserved, peers };
+      const list = withSources(
+        { ranges: config.parents, reserved: config.reserved, peers },
+        options.node,
+        (node) => entries.get(keys.peers(node))?.value,
+      );
       options.set(prefix === undefined ? list : withTwins(prefix, list));
     },
   });
   return publisher;
 }
 
-function withTwins(prefix: Prefix, { ranges, reserved = [], peers }: PeerList): PeerList {
+/** `recordOf` gives the text of a node's key. Most have no source prefixes, and are not parsed again. */
+function withSources(
+  list: PeerList,
+  own: string,
+  recordOf: (node: string) => string | undefined,
+): PeerList {
+  const listed = [...new Set([own, ...list.peers.map(({ node }) => node)])].flatMap((node) => {
+    const text = recordOf(node);
+    const { sources = [] } = (text?.includes('"sources"') && readPeer(text)) || {};
+    return sources.map((prefix) => ({ node, prefix }));
+  });
+  if (listed.length === 0) return list;
+  const sources = uniqueSources(listed, list.ranges);
+  // An earlier machine of a node's name has no address.
+  const peers = list.peers.map((peer) => ({ ...peer, sources: peer.address && sources.get(peer.node) }));
+  return { ...list, peers, sources: sources.get(own) };
+}
+
+function withTwins(prefix: Prefix, { ranges, reserved = [], peers, sources }: PeerList): PeerList {
   const both = (ipv4: readonly Prefix[]): readonly Prefix[] => [
     ...ipv4,
     ...ipv4.map((range) => twinPrefix(prefix, range)),
@@ -107,10 +132,14 @@ function withTwins(prefix: Prefix, { ranges, reserved = [], peers }: PeerList): 
     ...both(ipv4.filter(inRanges)),
     ...ipv4.filter((part) => !inRanges(part)),
   ];
+  // Behind a prefix longer than /96, a source prefix has no twin.
+  const sourcePart = (ipv4: readonly Prefix[] | undefined) =>
+    ipv4 && { sources: twinBits(prefix) === 32 ? both(ipv4) : ipv4 };
   return {
+    ...sourcePart(sources),
     ranges: both(ranges),
     reserved: inside(reserved),
-    peers: peers.map((peer) => ({ ...peer, blocks: inside(peer.blocks) })),
+    peers: peers.map((peer) => ({ ...peer, blocks: inside(peer.blocks), ...sourcePart(peer.sources) })),
   };
 }
 

@@ -36,7 +36,8 @@ export function openSourceRoutes(netlink: Netlink, bridge: string): SourceRouteP
       const main = all.filter(({ table }) => table === MAIN_TABLE);
       return {
         ours: main.filter(({ protocol }) => protocol === PROTOCOL),
-        foreign: main.filter(({ protocol }) => protocol !== PROTOCOL),
+        // The route to the node from which a VM has just come goes in a moment.
+        foreign: main.filter(({ protocol }) => protocol !== PROTOCOL && protocol !== ROUTE_PROTOCOL),
       };
     },
     async apply({ add, remove }) {

@@ -38,6 +38,8 @@ export interface NodeNetwork extends BridgeBlocks {
   readonly isPrimaryNextHop?: boolean;
   /** The ranges of the cluster's other nodes. */
   readonly clusterCidrs?: readonly Prefix[];
+  /** The source prefixes of other nodes' VMs. */
+  readonly peerSources?: readonly Prefix[];
   /** The source prefixes of VMs. */
   readonly sourceCidrs?: readonly Prefix[];
   readonly masquerade: boolean;
@@ -267,9 +269,9 @@ function forwardRules(network: NodeNetwork): readonly string[] {
       `-i ${bridge} -o ${nic} -j ACCEPT`,
       `-i ${nic} -o ${bridge} -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT`,
     ]),
-    // A router outside the cluster still sends a moved address to the node of its block.
+    // A router outside the cluster still sends a moved address, and its VM's source prefixes, to the node of its block.
     ...named([...new Set([...primary, ...between])]).flatMap((nic) =>
-      lentSubnets(network).map((cidr) => `${destination(cidr)}-i ${nic} -o ${nic} -j ACCEPT`),
+      [...lentSubnets(network), ...ofFamily(network, network.peerSources ?? [])].map((cidr) => `${destination(cidr)}-i ${nic} -o ${nic} -j ACCEPT`),
     ),
     ...ofFamily(network, clusterCidrs).flatMap((cidr) => [
       `${cidr.length === 0 ? "" : `-s ${formatPrefix(cidr)} `}-o ${bridge} -j ACCEPT`,

@@ -11,6 +11,7 @@ interface Translation extends BridgeBlocks {
   readonly clusterCidrs?: readonly Prefix[];
   readonly masquerade: boolean;
   readonly noMasqueradeCidrs: readonly Prefix[];
+  readonly peerSources?: readonly Prefix[];
   readonly exemptsBridged?: boolean;
 }
 
@@ -65,7 +66,7 @@ const OPEN_CONNECTIONS = ["--sport 0:32767", "--dport 32768:65535"].map(
 function masqueradeRules(network: Translation, subnet: Prefix): readonly string[] {
   const source = `-s ${formatPrefix(subnet)} `;
   return [
-    ...ofFamily(network, network.noMasqueradeCidrs).map(
+    ...ofFamily(network, [...network.noMasqueradeCidrs, ...(network.peerSources ?? [])]).map(
       (cidr) => `${source}${destination(cidr)}-j RETURN`,
     ),
     ...network.secondaryNics.map((nic) => `${source}-o ${nic} -j RETURN`),

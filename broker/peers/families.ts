@@ -17,7 +17,12 @@ export const listOf = (family: Family, list: PeerList): PeerList => ({
   ...list,
   ranges: only(family, list.ranges),
   reserved: only(family, list.reserved),
-  peers: list.peers.map((peer) => ({ ...peer, blocks: only(family, peer.blocks) })),
+  sources: only(family, list.sources),
+  peers: list.peers.map((peer) => ({
+    ...peer,
+    blocks: only(family, peer.blocks),
+    sources: only(family, peer.sources),
+  })),
 });
 
 /**
@@ -30,12 +35,12 @@ export function ipv6Peers(
 ): { readonly list: PeerList; readonly paths: ReadonlyMap<Ip, HostPath> } {
   const ipv6 = listOf(6, list);
   const paths = new Map<Ip, HostPath>();
-  const peers = ipv6.peers.map(({ node, blocks, address, linkLocal, ipv6Address }) => {
+  const peers = ipv6.peers.map(({ node, blocks, sources, address, linkLocal, ipv6Address }) => {
     const near = ipv4.addresses.find(({ network }) => address && containsIp(network, address));
     if (near?.link === undefined || linkLocal === undefined)
-      return { node, blocks, address: ipv6Address };
+      return { node, blocks, sources, address: ipv6Address };
     paths.set(linkLocal, { link: near.link, nic: near.nic, via: linkLocal });
-    return { node, blocks, address: linkLocal };
+    return { node, blocks, sources, address: linkLocal };
   });
   return { list: { ...ipv6, peers: peers.filter(({ blocks }) => blocks.length > 0) }, paths };
 }

@@ -15,6 +15,7 @@ const MODE = 0o600;
 const schema = z.object({
   ranges: z.array(z.string()),
   reserved: z.array(z.string()),
+  sources: z.optional(z.array(z.string())),
   peers: z.array(
     z.object({
       node: z.string(),
@@ -22,6 +23,7 @@ const schema = z.object({
       linkLocal: z.optional(z.string()),
       ipv6Address: z.optional(z.string()),
       blocks: z.array(z.string()),
+      sources: z.optional(z.array(z.string())),
     }),
   ),
 });
@@ -33,30 +35,34 @@ const prefixes = (texts: readonly string[]): readonly Prefix[] =>
 export async function readPeerFile(path: string): Promise<PeerList | undefined> {
   const file = await readJsonFile(path, schema, MAX_BYTES, (fault) => fault);
   if (file === undefined) return undefined;
-  const { ranges, reserved, peers } = file;
+  const { ranges, reserved, peers, sources: own } = file;
   return {
     ranges: prefixes(ranges),
     reserved: prefixes(reserved),
-    peers: peers.map(({ node, address = "", linkLocal, ipv6Address, blocks }) => ({
+    ...(own && { sources: prefixes(own) }),
+    peers: peers.map(({ node, address = "", linkLocal, ipv6Address, blocks, sources }) => ({
       node,
       address: parseIp(address),
       ...(linkLocal && { linkLocal: parseIp(linkLocal) }),
       ...(ipv6Address && { ipv6Address: parseIp(ipv6Address) }),
       blocks: prefixes(blocks),
+      ...(sources && { sources: prefixes(sources) }),
     })),
   };
 }
 
-export const peerFileText = ({ ranges, reserved = [], peers }: PeerList): string =>
+export const peerFileText = ({ ranges, reserved = [], peers, sources: own }: PeerList): string =>
   `${JSON.stringify({
     ranges: ranges.map(formatPrefix),
     reserved: reserved.map(formatPrefix),
-    peers: peers.map(({ node, address, linkLocal, ipv6Address, blocks }) => ({
+    sources: own?.map(formatPrefix),
+    peers: peers.map(({ node, address, linkLocal, ipv6Address, blocks, sources }) => ({
       node,
       address,
       linkLocal,
       ipv6Address,
       blocks: blocks.map(formatPrefix),
+      sources: sources?.map(formatPrefix),
     })),
   })}\n`;
 

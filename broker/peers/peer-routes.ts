@@ -68,10 +68,12 @@ export interface PeerRoutes extends Task {
   ranges(): readonly Prefix[];
   /** The addresses through which the node routes to other nodes. */
   nextHops(): readonly Ip[];
+  /** The source prefixes of the other nodes' VMs. */
+  sources(): readonly Prefix[];
   /** The interfaces that lead to other nodes. */
   nics(): readonly string[];
   ipv6Nodes(): Ipv6Nodes;
-  /** Sets the one listener for changes of the three above. */
+  /** Sets the one listener for changes of the four above. */
   onRanges(listener: () => void): void;
 }
 
@@ -111,6 +113,7 @@ export async function openPeerRoutes(
   stored ??= list && peerFileText(list);
   let isKnown = stored !== "";
   let ranges: readonly Prefix[] = [];
+  let sources: readonly Prefix[] = [];
   let nics: readonly string[] = [];
   let nodes = ipv6Nodes(NO_PEERS);
   const probes = createRouteProbes(port.echo);
@@ -138,7 +141,7 @@ export async function openPeerRoutes(
     const plan = planPeerRoutes(peers, own, { ...host, paths });
     const apply = async (isAnnounced: boolean): Promise<readonly Error[]> => [
       ...(await ipv6Port.apply(plan)),
-      ...(await ipv6Port.announce(isAnnounced ? own : [])),
+      ...(await ipv6Port.announce(isAnnounced ? [...own, ...(peers.sources ?? [])] : [])),
     ];
     return { ...plan, ranges: guestRanges(peers, host), apply };
   }
@@ -165,11 +168,12 @@ export async function openPeerRoutes(
     const ipv6 = await planIpv6(all, only(6, served), host);
     const paths = await port.paths(distantNodes(peers, host));
     const plan = planPeerRoutes(peers, own, { ...host, paths });
-    const before = [ranges, nics, nodes];
+    const before = [ranges, nics, nodes, sources];
+    sources = all.peers.flatMap((peer) => peer.sources ?? []);
     nodes = ipv6Nodes(only(6, served).length > 0 ? all : NO_PEERS);
     ranges = [...guestRanges(peers, host), ...(ipv6?.ranges ?? [])];
     nics = [...new Set([...plan.nics, ...(ipv6?.nics ?? [])])];
-    if (!isDeepStrictEqual(before, [ranges, nics, nodes])) rangesChanged?.();
+    if (!isDeepStrictEqual(before, [ranges, nics, nodes, sources])) rangesChanged?.();
     const reports = [
       ...unroutedReports([...plan.unrouted, ...(ipv6?.unrouted ?? [])]),
       ...host.addresses
@@ -181,7 +185,7 @@ export async function openPeerRoutes(
     const [refusal] = [
       ...(await port.apply(plan)),
       ...(await port.proxy(plan.hosted, plan.nics)),
-      ...(await port.announce(isAnnounced ? own : [])),
+      ...(await port.announce(isAnnounced ? [...own, ...(peers.sources ?? [])] : [])),
       ...((await ipv6?.apply(isAnnounced)) ?? []),
     ];
     const ownBlocks = own.flatMap((block) => {
@@ -218,6 +222,7 @@ export async function openPeerRoutes(
       (list?.peers ?? []).flatMap(({ address, ipv6Address }) =>
         [address ?? [], ipv6Address ?? []].flat(),
       ),
+    sources: () => sources,
     nics: () => nics,
     ipv6Nodes: () => nodes,
     onRanges: (listener) => void (rangesChanged = listener),

@@ -10,6 +10,7 @@ import { linkWitness } from "#broker/linux/evidence/link-question.ts";
 import { answersPing } from "#broker/linux/icmp-echo.ts";
 import { hostAddresses } from "#broker/linux/peer-routes.ts";
 import { nextHopFirst } from "#broker/peers/node-address.ts";
+import { followOwnSources } from "#broker/peers/own-sources.ts";
 import type { PeerRoutes } from "#broker/peers/peer-routes.ts";
 import type { Task } from "#broker/task.ts";
 import type { ClusterNode, ClusterPart } from "./member.ts";
@@ -43,6 +44,7 @@ export async function wireCluster(
   const ipv6 = isLocal
     ? (await import("./cluster-ipv6.ts")).wireClusterIpv6(host, owner)
     : undefined;
+  const sources = followOwnSources(services);
   const { nodePoliciesOf } = await import("#cluster/node-policies.ts");
   let ofNode = nodePoliciesOf(served.config, config.guestMacCheck);
   const membership = await joinCluster(
@@ -62,10 +64,11 @@ export async function wireCluster(
       policies: { ...policies, ofNode: () => ofNode },
       ports: movePorts(services, host.kernel, telemetry.log),
       site: siteOf(host, peerRoutes, undefined),
-      ...(ipv6 && linkOf(host, peerRoutes, ipv6)),
+      ...(ipv6 && linkOf(host, peerRoutes, { ipv6, sources: sources.list })),
     },
     store,
   );
+  sources.onChange(() => membership.addressesChanged());
   host.addresses.onChange(() => membership.touch());
   served.onChange(() => {
     ofNode = nodePoliciesOf(served.config, config.guestMacCheck);
@@ -82,7 +85,7 @@ export async function wireCluster(
 function linkOf(
   { config, recorded, addresses, netlink, telemetry }: Host,
   peerRoutes: PeerRoutes,
-  ipv6: NonNullable<PeerFeedOptions["ipv6"]>,
+  more: Required<Pick<PeerFeedOptions, "ipv6" | "sources">>,
 ): Pick<ClusterNode, "peers" | "link"> {
   const { nodeName: node, primaryNIC: nic } = recorded;
   const nextHop = nextHopFirst(nic);
@@ -96,7 +99,7 @@ function linkOf(
     peers: {
       node,
       nic,
-      ipv6,
+      ...more,
       addresses: async () => nextHop(await hostAddresses(netlink, config.bridge)),
       set: (list: PeerList | undefined) => peerRoutes.set(list),
     },

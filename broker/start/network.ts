@@ -58,6 +58,7 @@ export async function setUpNetwork(host: Host): Promise<Network> {
       const file = await withNicNames(served.recorded, nics.byMac);
       return {
         ...nodeNetworkOf(file, served.config, await mtu.look(file), peerRoutes.ranges()),
+        peerSources: peerRoutes.sources(),
         peerNics: peerRoutes.nics(),
         ipv6Nodes: peerRoutes.ipv6Nodes(),
         sourceCidrs: sourceCidrs().flatMap((text) => parsePrefix(text) ?? []),

@@ -15,7 +15,7 @@ import { leavingChanges } from "./move-record.ts";
 import { type SeenAddress, type SeenParty, seeAddress } from "./move-view.ts";
 import { moveBetween } from "./new-move.ts";
 import type { Orphan } from "./orphans.ts";
-import { requireChecked } from "./rollback.ts";
+import { refuseWithheld, requireChecked } from "./rollback.ts";
 
 /** Each looks at everything anew. */
 const TRIES = 8;
@@ -47,6 +47,8 @@ export async function beginMove(
   if (from.isOver && orphan?.vm?.reservation !== undefined) requireRecords(ip, seen.to);
   requireSamePolicy(ip, seen, orphan, seen.to);
   if (from.isOver) await requireChecked(central, ip, { nodes: [from.node] });
+  // No other node is asked in such a move.
+  if (from.node === to) await refuseWithheld(central, ip);
   if (isCloud(seen.to.platform)) await refuseCollisionOn(central, to);
   if (isCloud(seen.to.platform)) await checkCloud(hands, ip, [from, seen.to], signal);
   const next = moveBetween(

@@ -3,6 +3,7 @@
 
 import * as z from "zod/mini";
 import type { Ip } from "#core/address/address.ts";
+import { containsIp } from "#core/address/prefix.ts";
 import { isSame } from "#core/cluster/move.ts";
 import { BrokerError } from "#core/errors.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
@@ -62,8 +63,18 @@ export async function requireChecked(
   if (begun !== undefined && !isUnconfirmed(begun.move, begun.revision, marker)) return;
   const { unchecked } = await rollCallAfter(central, marker);
   const node = unchecked.find((name) => !nodes.includes(name));
-  if (node === undefined) return;
-  throw new BrokerError(
+  if (node !== undefined) throw mayServe(node, subject);
+}
+
+/** Throws `not-ready` if a node remembers the address on a node that has not checked the restored store. */
+export async function refuseWithheld(central: CentralStore, ip: Ip): Promise<void> {
+  const { withheld } = await readRollCall(central);
+  const holder = withheld.find(({ prefix }) => containsIp(prefix, ip));
+  if (holder !== undefined) throw mayServe(holder.node, ip);
+}
+
+function mayServe(node: string, subject: string): BrokerError {
+  return new BrokerError(
     "not-ready",
     `${node} may serve ${subject}: it has not checked the store since a restore or a pause of reclaim`,
     {

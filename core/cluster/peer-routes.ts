@@ -1,6 +1,6 @@
 // Decides the routes to other nodes' blocks, from a plain list of peers and the host's routing table.
 
-import { type Ip, ipFromNumber } from "#core/address/address.ts";
+import { type Ip, familyBits, ipFromNumber } from "#core/address/address.ts";
 import {
   type Prefix,
   containsIp,
@@ -11,6 +11,7 @@ import {
   prefixAddress,
   prefixSize,
 } from "#core/address/prefix.ts";
+import { SHORTEST_SOURCE } from "#core/ledger/vm-records.ts";
 import { overlapsAmong } from "./block-index.ts";
 
 export interface Peer {
@@ -22,6 +23,8 @@ export interface Peer {
   readonly ipv6Address?: Ip | undefined;
   /** Of both families. A single address may lie inside another node's block. */
   readonly blocks: readonly Prefix[];
+  /** The source prefixes of its VMs, of both families. */
+  readonly sources?: readonly Prefix[] | undefined;
 }
 
 export interface PeerList {
@@ -31,6 +34,8 @@ export interface PeerList {
   readonly reserved?: readonly Prefix[] | undefined;
   /** The address through which the other nodes route, where this node does not choose it. */
   readonly self?: Ip | undefined;
+  /** The source prefixes of this node's VMs that the other nodes route here. */
+  readonly sources?: readonly Prefix[] | undefined;
   /** Without this node. */
   readonly peers: readonly Peer[];
 }
@@ -179,6 +184,7 @@ export function planPeerRoutes(
     else if (isGuestAddress(list, address)) skip("bad-next-hop");
     else route(node, address, block);
   }
+  for (const one of sourceRoutes(list, host)) wanted.set(formatPrefix(one.block), one);
   const standing = new Map(host.ours.map((one) => [routeText(one), one.link]));
   const stands = (one: PeerRoute): boolean =>
     standing.has(routeText(one)) &&
@@ -191,6 +197,29 @@ export function planPeerRoutes(
     hosted: own.filter(isSingle).map(prefixAddress),
     nics: [...nics].toSorted(),
   };
+}
+
+/** The other nodes' source prefixes, without those that the host reaches in its own way. */
+function peerSources({ peers }: PeerList, host: HostRouting): readonly Peer[] {
+  // A shorter route is a default route, or one of the halves by which a VPN overrides it.
+  const specific = host.foreign.filter(
+    ({ block }) => block.length >= familyBits(block.family) - 32 + SHORTEST_SOURCE,
+  );
+  const isFree = (prefix: Prefix): boolean =>
+    !host.addresses.some(({ network }) => overlaps(network, prefix)) &&
+    !specific.some(({ block }) => containsPrefix(block, prefix));
+  return peers.map((peer) => ({ ...peer, sources: peer.sources?.filter(isFree) }));
+}
+
+/** Behind a router there is none: the router learns the prefix by BGP. */
+function sourceRoutes(list: PeerList, host: HostRouting): readonly PeerRoute[] {
+  return peerSources(list, host).flatMap(({ address: via, sources = [] }) => {
+    if (via === undefined || sources.length === 0 || isGuestAddress(list, via)) return [];
+    const path = host.paths?.get(via);
+    const isNear = isOnLink(host, via) || path?.via === via;
+    if (!isNear || host.addresses.some(({ ip }) => ip === via)) return [];
+    return sources.map((block) => ({ block, via, link: path?.link }));
+  });
 }
 
 /** Usually the block's gateway. A node has that address itself while it serves a moved address of the block. */

@@ -15,6 +15,7 @@ beforeAll(enterFreshNamespace);
 
 const RECIPE =
   /```\n(router id.*?)```/s.exec(readFileSync("docs/routed-networks.md", "utf8"))?.[1] ?? "";
+const INSIDE = "192.168.50.0/24";
 const ROUTER_CONFIG = `router id ${ROUTER};
 protocol device {}
 protocol kernel { ipv4 { export all; }; }
@@ -63,7 +64,9 @@ test("the router learns blocks and moved addresses, so a migrated VM outlives it
   expect(await sh(site, `ping -c 1 -w 30 ${vm.end.address}`)).toContain(" 1 received");
 
   await home.plug("up");
+  await other.cocoonNet("vm", "set", "r", "--mac", "52:54:00:00:01:01", "--source", INSIDE);
+  await learns([...blocks, `${vm.end.address} via ${nodeAddress(other)}`, `${INSIDE} via ${nodeAddress(other)}`]);
   vm.migrate(home);
   await expectAllPaths(guests, "back home");
-  await learns(blocks);
+  await learns([...blocks, `${INSIDE} via ${nodeAddress(home)}`]);
 });

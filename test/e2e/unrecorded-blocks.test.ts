@@ -1,6 +1,6 @@
 // A restored store lacks the nodes that joined after its backup. Their machines may still serve.
 
-import { cp, rm } from "node:fs/promises";
+import { cp, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { joinSite } from "#test/demo/site.ts";
@@ -10,8 +10,11 @@ import { namespaces } from "#test/kit/namespaces.ts";
 
 const ADOPT = ["adopt", "--platform", "local", "--manage-iptables", "-o", "json"];
 
-/** The range has two blocks. The store records node-1's, and has lost that of node-2, whose broker is stopped. */
-async function restoredCluster(kind: string) {
+/**
+ * The range has two blocks. The store records node-1's, and has lost that of node-2, whose broker is stopped. Without
+ * `isRemembered`, node-1's broker was down while node-2 joined.
+ */
+async function restoredCluster(kind: string, isRemembered = false) {
   await using undo = new AsyncDisposableStack();
   const { site, store, nodes, folder } = undo.use(
     await localCluster(kind, [[]], { parent: "10.94.0.0/23" }),
@@ -27,6 +30,8 @@ async function restoredCluster(kind: string) {
     });
   }
   const [second, third] = [await machine(2), await machine(3)];
+  const first = nodes[0]!;
+  if (!isRemembered) await first.broker.stop();
   const backup = join(folder, "backup");
   await store.kill();
   await cp(store.folder, backup, { recursive: true });
@@ -34,13 +39,15 @@ async function restoredCluster(kind: string) {
 
   const lost: string = JSON.parse(await second.cocoonNet(...ADOPT)).pool.subnet;
   const broker = undo.use(await startBroker(second));
+  const memory = () => readFile(join(first.paths.state, "seen-moves.json"), "utf8");
+  if (isRemembered) await expect.poll(memory).toContain(lost);
   await broker.stop();
 
   await store.kill();
   await rm(store.folder, { recursive: true });
   await cp(backup, store.folder, { recursive: true });
   await store.start();
-  const first = nodes[0]!;
+  if (!isRemembered) await first.broker.start();
   const listed = async () =>
     JSON.parse(await first.cocoonNet("nodes", "-o", "json")).map(
       ({ node, status }: { node: string; status: string }) => `${node} ${status}`,
@@ -56,6 +63,17 @@ async function restoredCluster(kind: string) {
     [Symbol.asyncDispose]: () => cleanUp.disposeAsync(),
   };
 }
+
+test("a running node reports the lost block, which stays withheld until the operator excuses its node", async () => {
+  await using cluster = await restoredCluster("redis", true);
+  const { first, third, lost } = cluster;
+  const notes = async () => (await first.tryCocoonNet("nodes")).stderr;
+  await expect.poll(notes).toContain(`the restored store lacks ${lost} of node-2`);
+  const named = [...ADOPT, "--subnet", lost];
+  await expect(third.cocoonNet(...named)).rejects.toThrow("node-2 (missing since a restore)");
+  await first.cocoonNet(.../cocoon-net (reclaim resume .*)/.exec(await notes())![1]!.split(" "));
+  expect(JSON.parse(await third.cocoonNet(...named)).pool.subnet).toBe(lost);
+});
 
 test.each(["etcd", "redis"])(
   "on %s, a new node does not get a block that another machine on the link serves",

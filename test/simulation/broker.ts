@@ -39,7 +39,7 @@ export interface BrokerHost {
   readonly kernel: ReturnType<typeof bootKernel>;
   readonly bootId: string;
   readonly ledger: MemoryDisk;
-  readonly world: { count(kind: string): void; changed(): void };
+  readonly world: { count(kind: string): void; changed(): void; fail(message: string): void };
   pool(): PoolFile | undefined;
   link(): LinkWitness;
   note(text: string): void;
@@ -49,7 +49,12 @@ export interface BrokerHost {
 export type Broker = Awaited<ReturnType<typeof startBroker>>;
 
 function telemetryOf(machine: BrokerHost): Telemetry {
-  const write = (...parts: unknown[]) => machine.note(String(parts.at(-1)));
+  function write(...parts: unknown[]) {
+    const line = String(parts.at(-1));
+    machine.note(line);
+    // The broker only logs a failure of its listeners.
+    if (line.startsWith("after a commit")) machine.world.fail(line);
+  }
   function record(event: BusinessEvent) {
     machine.note(JSON.stringify(event));
     if (event.event === "address.arrived") machine.world.count("address has arrived");

@@ -3,6 +3,7 @@
 import { createHash } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
+import type { Failure } from "#test/torture/episode.ts";
 import { episodeSeed } from "#test/torture/random.ts";
 import { shrink } from "#test/torture/shrink.ts";
 import { runEpisode } from "./episode.ts";
@@ -26,16 +27,23 @@ const digest = createHash("sha256");
 const faults = () =>
   [...counts].reduce((sum, [kind, count]) => sum + (isFault(kind) ? count : 0), 0);
 
+const ruleOf = ({ message }: Failure) => message.replaceAll(/\d+/g, "");
+
 /** Returns whether the plan passed. */
 async function play(plan: Plan): Promise<boolean> {
   const { world, played, failure } = await runEpisode(plan);
   for (const [kind, count] of world.counts) counts.set(kind, (counts.get(kind) ?? 0) + count);
   digest.update(world.trace.join("\n"));
   if (failure === undefined) return true;
+  /** A shorter plan must break the same rule. */
+  async function retry(shorter: Plan) {
+    const { failure: found } = await runEpisode(shorter);
+    return found && ruleOf(found) === ruleOf(failure!) ? { failure: found } : {};
+  }
   const shortest = await shrink(
     { ...plan, operations: played },
     failure,
-    runEpisode,
+    retry,
     Number(values.shrink),
   );
   print(`failed after ${faults()} faults: ${shortest.failure.message}`);

@@ -55,6 +55,16 @@ test.for([
   expect(await replay(program, lateNode(amount))).toMatch(/^ +4 {2}adopt succeeded[^]*^passed/m);
 });
 
+test("an address that a node remembers on a silent node cannot be moved home", async () => {
+  const output = await replay(program, [
+    ["VM migrates", 2],
+    ["store is restored while a node is off", 2],
+    ["address is moved", 1],
+  ]);
+  expect(output).toMatch(/^ +1 {2}address is moved[^]*^passed/m);
+  expect(output).not.toContain("move succeeded");
+});
+
 test("without the nodes' memory that subnet is given twice, and the plan shrinks", async () => {
   const planted = await bundleSimulation("test-planted", forgetfulNodes.edits);
   const output = await replay(planted, lateNode(0));

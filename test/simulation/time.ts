@@ -43,15 +43,23 @@ class Timer {
   isCleared = false;
   readonly owner = currentProcess();
   readonly action: () => void;
+  readonly #delay: number;
 
   constructor(action: () => void, delay: number) {
     this.action = action;
+    this.#delay = delay;
     this.enqueue(time.now + delay);
   }
 
   enqueue(at: number): void {
     this.at = at;
     queue.splice(queue.findLastIndex((other) => other.at > at) + 1, 0, this);
+  }
+
+  refresh(): this {
+    queue = queue.filter((other) => other !== this);
+    this.enqueue(time.now + this.#delay);
+    return this;
   }
 
   unref(): this {
