@@ -4,8 +4,11 @@ import * as z from "zod/mini";
 import { type ReservationHandlers, reservationRequest } from "#api/reservations.ts";
 import { parseIp } from "#core/address/address.ts";
 import { BrokerError } from "#core/errors.ts";
+import { capabilitiesOf, isCloud } from "#core/platforms.ts";
+import { machineOf } from "#cluster/machine-record.ts";
 import { seeAddress } from "#cluster/moves/move-view.ts";
 import { settle } from "#cluster/settle.ts";
+import type { PoolFile } from "#state/pool-file.ts";
 import type { OrphanedVms } from "./orphaned-vms.ts";
 import { type ClusterNames, findName, writeName } from "./cluster-names.ts";
 import type { FetchAddress } from "./fetch-address.ts";
@@ -19,6 +22,16 @@ export interface ClusterReservations {
   /** Why no address can move from this node; undefined where one can. */
   readonly immovable: string | undefined;
   readonly joined: () => Joined | undefined;
+}
+
+export function whyImmovable(recorded: PoolFile): string | undefined {
+  const { platform } = recorded;
+  if (!isCloud(platform)) return undefined;
+  if (!capabilitiesOf(platform).movesAddresses)
+    return `single addresses cannot move on ${platform}`;
+  return machineOf(recorded).machine === undefined
+    ? "addresses of an adopted cloud node cannot move"
+    : undefined;
 }
 
 /** Without `cluster`, the node has no store. `nameOf` gives the VM's name for a name or a MAC. */

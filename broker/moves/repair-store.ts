@@ -1,7 +1,6 @@
 // Without a cloud, two nodes settle who has an address when one of them differs from the store. The move's record carries the question.
 
 import type { Ip } from "#core/address/address.ts";
-import { type Member, isSame } from "#core/cluster/move.ts";
 import { hasAddress } from "#core/holdings/holdings.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import type { LinkWitness } from "#core/ports.ts";
@@ -18,13 +17,6 @@ export interface RepairOptions {
   readonly steps: Pick<ReturnType<typeof addressSteps>, "inPoolFile" | "drop">;
   readonly ports: Pick<MovePorts, "isPresent">;
   readonly link: LinkWitness | undefined;
-}
-
-/** Whether the node has a part in this repair now. An earlier release refuses, and then nothing is left to do. */
-export function repairsHere({ step, repair, refused, from, to }: Move, own: Member): boolean {
-  if (step !== "releasing" || repair === undefined) return false;
-  if (repair === "conflict") return isSame(from, own) || isSame(to, own);
-  return refused === "" && isSame(from, own);
 }
 
 /** Returns the node's answer, or undefined if it has to check again later. */

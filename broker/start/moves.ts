@@ -1,30 +1,23 @@
 // Joins the node's part in moves to its ledger, its pool and its cloud.
 
 import { join } from "node:path";
-import { type Ip, type Mac, parseMac } from "#core/address/address.ts";
-import { applicantOf, isKnownMac } from "#core/decide/guest-address.ts";
-import { reservationFor } from "#core/decide/reserve.ts";
+import type { Ip, Mac } from "#core/address/address.ts";
 import { inWords } from "#core/errors.ts";
 import type { Change } from "#core/ledger/record.ts";
-import { capabilitiesOf, isCloud } from "#core/platforms.ts";
+import { isCloud } from "#core/platforms.ts";
 import type { Elsewhere } from "#core/ports.ts";
 import { isOfPool } from "#core/space/pool.ts";
-import { HOUR } from "#core/time.ts";
-import { problemOf } from "#core/problems/table.ts";
-import { BoundedMap } from "#core/bounded-map.ts";
-import { machineOf } from "#cluster/machine-record.ts";
-import { readDepartures } from "#cluster/moves/departures.ts";
 import { openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import { RECENT_VMS_FILE, SEEN_MOVES_FILE } from "#state/member-file.ts";
-import type { PoolFile } from "#state/pool-file.ts";
 import type { Keeper } from "#broker/keeper.ts";
-import type { ProblemReport } from "#broker/telemetry/health.ts";
 import { keepClusterNames } from "#broker/moves/cluster-names.ts";
-import type { ClusterReservations } from "#broker/moves/cluster-reservations.ts";
+import { type ClusterReservations, whyImmovable } from "#broker/moves/cluster-reservations.ts";
 import { listDepartures } from "#broker/moves/departures.ts";
 import { addressFetcher } from "#broker/moves/fetch-address.ts";
+import { keepFetchFailures } from "#broker/moves/fetch-failures.ts";
 import { splitFloating } from "#broker/moves/floating-vms.ts";
 import { createFollower } from "#broker/moves/follow-guests.ts";
+import { departuresFor, localFacts, wakeByName } from "#broker/moves/follower-facts.ts";
 import type { Moves } from "#broker/moves/moves.ts";
 import { watchRollback } from "#broker/moves/notice-rollback.ts";
 import { watchStrandedVms } from "#broker/moves/stranded-vms.ts";
@@ -32,9 +25,6 @@ import { handOverDeparted } from "#broker/moves/orderly-stop.ts";
 import { watchOrphans } from "#broker/moves/orphaned-vms.ts";
 import { keepRecentVms, readRecentVms } from "#broker/moves/recent-vms.ts";
 import { type MovingNode, type Parts, ownMoves, returnsOf } from "./own-moves.ts";
-
-const NOT_FETCHED = "follow";
-const MAX_REPORTS = 8;
 
 export interface Moving extends Elsewhere {
   readonly moves: Moves;
@@ -97,7 +87,7 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
     if (event.event === "address.left") departures.extend();
     names.touch();
     orphans.touch();
-    for (const [ip] of failures) if (isOwn(ip)) failures.delete(ip);
+    failures.forgetArrived();
   });
   const fetch = addressFetcher({
     node,
@@ -112,9 +102,7 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
     names.elsewhere().some(() => true) ||
     orphans.elsewhere().some(({ name }) => name !== undefined);
   const comingFor = (mac: Mac): Ip | undefined => joined() && moves.comingFor(mac);
-  const failures = new BoundedMap<Ip, { report: ProblemReport; at: number; vm: string }>(
-    MAX_REPORTS,
-  );
+  const failures = keepFetchFailures({ node, ledger, ports, isOwn, now });
   const stranded = watchStrandedVms({
     node,
     follows: config.follow,
@@ -123,55 +111,20 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
     isServed: (mac, ip) => isOwn(ip) || ledger.heldByGuest(mac).length > 0,
     now,
   });
-  /** The remedy would take the address from the node on which such a VM runs by now. */
-  function hasLeft(vm: string): boolean {
-    const mac = parseMac(vm) ?? ledger.vms.get(vm)?.macs[0];
-    return mac !== undefined && ports.portName(mac) === undefined;
-  }
-  health.warn(NOT_FETCHED, () => {
-    const failed = [...failures].filter(
-      ([ip, { at, vm }]) => !isOwn(ip) && now() - at <= HOUR && !hasLeft(vm),
-    );
-    return [
-      ...failed.map(([, { report }]) => report),
-      ...[...stranded.reports(), ...orphans.reports()].filter(
-        (report) => !failed.some(([ip]) => ip === report.ip),
-      ),
-    ];
-  });
+  health.warn("follow", () => failures.reports([...stranded.reports(), ...orphans.reports()]));
   health.warn("floating", () => splitFloating(ledger, (ip) => isOfPool(pool, ip)));
-  /** A lease from the time of the MAC's present port is its VM's, even if that VM is idle. */
-  function isNewerThanLeases(mac: Mac): boolean {
-    const seen = ports.firstSeen(mac) ?? Infinity;
-    const ahead = host.clock.ahead();
-    return ledger.heldByGuest(mac).every(({ since }) => since + ahead < seen);
-  }
+  const here = { node, ledger, pool, ports, ahead: () => host.clock.ahead() };
   const follower = createFollower({
+    ...localFacts(here),
     follows: config.follow,
     fetch,
     isOwn,
     now,
     comingFor,
-    hasAddress(mac, ip) {
-      // An earlier release kept the reservation of an address that left.
-      const isAwaited = reservationFor(ledger, applicantOf({ mac }))?.ip === ip;
-      const isKnown = isAwaited
-        ? ledger.heldByGuest(mac).length > 0
-        : isKnownMac(ledger, pool, mac);
-      return ledger.offers.of(mac) !== undefined || (isKnown && !ports.hasSent(mac, ip));
-    },
-    hasOnlyOldLease: (mac) =>
-      !ports.isPresent(mac) &&
-      isNewerThanLeases(mac) &&
-      (ledger.offers.of(mac) ?? reservationFor(ledger, applicantOf({ mac }))) === undefined,
-    isNewcomer: (mac) => ports.isNewcomer(mac),
-    firstSeen: (mac) => ports.firstSeen(mac),
     orphanOf: (vm) => orphans.claimFor(vm),
     reservedFor: (name) => names.addressOf(name),
     failed(vm, ip, { message: why }) {
-      const report = problemOf("follow/failed", { vm, ip, node, why });
-      telemetry.log.warn(`${report.what}: ${why}`);
-      failures.set(ip, { report, vm, at: now() });
+      telemetry.log.warn(`${failures.note(vm, ip, why).what}: ${why}`);
     },
   });
   if (immovable === undefined) {
@@ -180,37 +133,18 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
       departures.note(mac);
       if (frame?.source !== undefined) stranded.note(mac, frame.source);
       // A paused VM keeps its port, and must not fetch its address back.
-      if (frame === undefined || !awaitsNames()) return;
-      const record = ledger.vms.ofMac(mac);
-      if (record !== undefined)
-        follower.wake(mac, record.macs[0] === mac ? record.name : undefined);
-      // The port may go while it is read. The VM's next frame tries again.
-      else
-        void ports.cocoonName(mac).then(
-          (name) => follower.wake(mac, name),
-          () => undefined,
-        );
+      if (frame !== undefined && awaitsNames()) wakeByName(here, follower, mac);
     });
   }
-  if (config.follow) ports.watch((mac) => follower.note(mac));
+  if (config.follow) {
+    ports.watch((mac) => follower.note(mac));
+    storeLink.follow(departuresFor(here, follower));
+  }
   host.services.onCommit((changes) => {
     if (!changes.some(isOfReservation)) return;
     names.touch();
-    for (const [ip, { vm: name }] of failures)
-      if (ledger.reservations.of({ kind: "vm", name }) !== undefined) failures.delete(ip);
+    failures.forgetReserved();
   });
-  if (config.follow)
-    storeLink.follow({
-      prefixes: (keys) => [keys.departures()],
-      parse({ key, value }, keys) {
-        const listed = key === keys.departures(node) ? undefined : readDepartures(value);
-        if (listed === undefined) return undefined;
-        const { vms, late, latest } = listed;
-        const wereHere = [...late].filter(([mac]) => (ports.firstSeen(mac) ?? Infinity) <= latest);
-        return new Map([...wereHere, ...vms]);
-      },
-      take: (values) => follower.take(values.values()),
-    });
   return {
     moves,
     tasks: [names, follower, stranded, returns, orphans, recent, rollback],
@@ -231,13 +165,3 @@ const isOfReservation = (change: Change): boolean =>
   change.op === "put"
     ? change.record.kind === "reservation"
     : change.key.startsWith("cursor reserved:");
-
-function whyImmovable(recorded: PoolFile): string | undefined {
-  const { platform } = recorded;
-  if (!isCloud(platform)) return undefined;
-  if (!capabilitiesOf(platform).movesAddresses)
-    return `single addresses cannot move on ${platform}`;
-  return machineOf(recorded).machine === undefined
-    ? "addresses of an adopted cloud node cannot move"
-    : undefined;
-}

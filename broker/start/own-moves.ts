@@ -2,7 +2,7 @@
 
 import type { Ip } from "#core/address/address.ts";
 import type { NodeSite } from "#core/address/node-site.ts";
-import { containsIp, singlePrefix } from "#core/address/prefix.ts";
+import { singlePrefix } from "#core/address/prefix.ts";
 import type { Pool } from "#core/address/range.ts";
 import { inWords } from "#core/errors.ts";
 import type { BusinessEvent } from "#core/events.ts";
@@ -15,7 +15,6 @@ import { MINUTE } from "#core/time.ts";
 import { problemOf } from "#core/problems/table.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import { singleOn } from "#cluster/moves/cloud-part.ts";
-import { readPeer } from "#cluster/peers.ts";
 import { openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import type { Config } from "#config/load.ts";
 import type { PoolFile } from "#state/pool-file.ts";
@@ -161,16 +160,7 @@ export function ownMoves(
         throw thrown;
       }
     },
-    async unreachable({ store, keys }, to) {
-      if (peers === undefined || to === node) return undefined;
-      const [[entry], own] = await Promise.all([store.get([keys.peers(to)]), peers.addresses()]);
-      const address = readPeer(entry?.value ?? "")?.address;
-      const isOnLink =
-        address !== undefined && own.some(({ network }) => containsIp(network, address));
-      return isOnLink || (address !== undefined && host.config.bgp)
-        ? undefined
-        : `${to} is not on its link, so it cannot route the address there without the setting bgp`;
-    },
+    routing: peers && { addresses: peers.addresses, bgp: host.config.bgp },
     compared: () => parts.selfFence.restored(false),
     missing(missing) {
       health.warn(MISSING, () => {

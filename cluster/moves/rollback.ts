@@ -4,12 +4,13 @@
 import * as z from "zod/mini";
 import type { Ip } from "#core/address/address.ts";
 import { containsIp } from "#core/address/prefix.ts";
-import { isSame } from "#core/cluster/move.ts";
 import { BrokerError } from "#core/errors.ts";
+import { awaitsRollCall } from "#core/moves/next-action.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { readRollCall, rollCallAfter } from "#cluster/roll-call.ts";
 import { settle } from "#cluster/settle.ts";
 import type { Entry, KeyChange, Revision } from "#cluster/store.ts";
+import { typedMove } from "./move-codec.ts";
 import type { Move } from "./move-record.ts";
 import type { KnownMove } from "./read-moves.ts";
 
@@ -24,13 +25,8 @@ export function lastStep({ keys }: CentralStore, by: string, to: string): readon
   ];
 }
 
-/** Whether the store alone says that the address may go: the record is older than the marker, or no node has released it. */
-function isUnconfirmed(move: Move, writtenAt: Revision, marker: Entry): boolean {
-  const { step, held = false, refused, repair, places, from, to } = move;
-  if (refused !== "" || (step === "releasing" && !held)) return false;
-  if (writtenAt < marker.revision) return true;
-  return !held && repair === undefined && places.length === 0 && !isSame(from, to);
-}
+const isUnconfirmed = (move: Move, writtenAt: Revision, marker: Entry): boolean =>
+  awaitsRollCall(typedMove(move), writtenAt < marker.revision);
 
 /** The moves that must wait, and the nodes for which they wait. */
 export async function awaitingChecks(

@@ -1,6 +1,7 @@
 // The network inside a VM stays reachable when the VM migrates.
 
 import { beforeAll, expect, test } from "vitest";
+import { ROUTER } from "#test/demo/site.ts";
 import { enterFreshNamespace } from "#test/kit/fresh-namespace.ts";
 import { localCluster } from "#test/kit/local-cluster.ts";
 import { startVm } from "#test/traffic/across-nodes.ts";
@@ -32,6 +33,7 @@ test("a source prefix is reached from another node and from outside, wherever it
 
   await expectReached();
   router.migrate(other);
+  await router.namespace.exec(["ping", "-c", "1", "-w", "120", ROUTER]);
   await expect.poll(() => routes(other)).toMatch(/^\S+ via \S+ dev cni0 [^\n]*\n$/);
   await expectReached();
   for (const node of nodes)

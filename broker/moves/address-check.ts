@@ -1,0 +1,113 @@
+// Compares the node's moved addresses with the store: after each registration, after a conflict and after a restore.
+
+import type { Ip } from "#core/address/address.ts";
+import { isHome } from "#core/holdings/holdings.ts";
+import { isCloud } from "#core/platforms.ts";
+import { isOfPool } from "#core/space/pool.ts";
+import type { CentralStore } from "#cluster/central-store.ts";
+import { readBlock, valueIn } from "#cluster/records.ts";
+import type { Member } from "#cluster/registration.ts";
+import { MAX_PAGE } from "#cluster/store.ts";
+import { holdingsOf } from "#state/pool-holdings.ts";
+import type { AddressStepOptions } from "./address-steps.ts";
+import type { AddressSteps } from "./take-action.ts";
+import { type OwnInCloud, compareAddresses, fetchMissing, recordBlocks } from "./moved-addresses.ts";
+import type { Rollback } from "./notice-rollback.ts";
+
+export interface AddressCheckOptions extends Pick<AddressStepOptions, "leasing" | "pool" | "ports"> {
+  readonly node: string;
+  readonly ownInCloud: OwnInCloud;
+  /** pool.json lists no address any more that the store records for another node. */
+  readonly compared?: () => Promise<void>;
+  /** Addresses that the store gives to this node, and that no node is known to serve. */
+  readonly missing?: (ips: readonly Ip[]) => void;
+}
+
+export class AddressCheck {
+  readonly #options: AddressCheckOptions;
+  readonly #steps: Pick<AddressSteps, "readPool" | "drop">;
+  /** The membership for which the last comparison holds. */
+  #validFor: Member["fence"] | undefined;
+  /** A pool.json that this process has compared before is no old copy. */
+  #hasCompared = false;
+  #contested: ReadonlySet<Ip> = new Set();
+  #missing: readonly Ip[] = [];
+
+  constructor(options: AddressCheckOptions, steps: Pick<AddressSteps, "readPool" | "drop">) {
+    this.#options = options;
+    this.#steps = steps;
+  }
+
+  get hasMissing(): boolean {
+    return this.#missing.length > 0;
+  }
+
+  /** Returns whether it has compared. `contested`: the addresses that another node has too. */
+  async compareIfDue(
+    central: CentralStore,
+    member: Member,
+    contested: ReadonlySet<Ip>,
+    confirm: Rollback["confirm"],
+  ): Promise<boolean> {
+    // After a conflict, the store may name the node that has given the address up.
+    if (!this.#contested.isSubsetOf(contested) || confirm !== undefined) this.#validFor = undefined;
+    this.#contested = contested;
+    if (this.#validFor === member.fence) return false;
+    const own = { ...member, node: this.#options.node };
+    await this.#compare(central, own);
+    if (confirm !== undefined) {
+      await recordBlocks(central, own, await this.#steps.readPool());
+      await confirm();
+    }
+    return true;
+  }
+
+  /** These addresses are reported for another reason. */
+  leaveOut(ips: readonly Ip[]): void {
+    if (ips.length > 0) this.#setMissing(this.#missing.filter((ip) => !ips.includes(ip)));
+  }
+
+  /** The node that has an address may restore its key after this one has compared. Without a key, an address is its block's. */
+  async findMissing({ store, keys }: CentralStore): Promise<void> {
+    const { node, pool } = this.#options;
+    const found = await store.get(this.#missing.slice(0, MAX_PAGE).map(keys.single));
+    const holdings = holdingsOf(await this.#steps.readPool());
+    this.#setMissing(
+      this.#missing.filter((ip, at) => {
+        const holder = valueIn(found[at], readBlock)?.node;
+        const isOurs = holder === undefined ? isHome(holdings, ip) : holder === node;
+        return (isOurs || at >= MAX_PAGE) && !isOfPool(pool, ip);
+      }),
+    );
+  }
+
+  /** Gives up the addresses that other nodes own by now, and fetches those that no node has. */
+  async #compare(central: CentralStore, own: Member & { readonly node: string }): Promise<void> {
+    const { leasing, ownInCloud, compared } = this.#options;
+    const file = await this.#steps.readPool();
+    const ownWithoutCloud: OwnInCloud = async (ips) =>
+      new Set(ips.filter((ip) => this.#hasCompared || this.#isInUse(ip)));
+    const witness = isCloud(file.platform) ? ownInCloud : ownWithoutCloud;
+    const { lost, missing } = await compareAddresses(central, own, file, witness, {
+      contested: this.#contested,
+      macOf: (ip) => leasing.ledger.lease(ip)?.mac,
+    });
+    for (const ip of lost) await this.#steps.drop(ip);
+    for (const ip of missing) await fetchMissing(central, own, ip);
+    [this.#validFor, this.#hasCompared] = [own.fence, true];
+    await compared?.();
+    this.#setMissing([...missing]);
+  }
+
+  /** A pool.json whose VM runs here is no old copy. */
+  #isInUse(ip: Ip): boolean {
+    const { leasing, ports } = this.#options;
+    const { state, mac } = leasing.ledger.lease(ip) ?? {};
+    return state === "leased" && mac !== undefined && ports.isPresent(mac);
+  }
+
+  #setMissing(ips: readonly Ip[]): void {
+    this.#missing = ips;
+    this.#options.missing?.(ips);
+  }
+}
