@@ -60,7 +60,13 @@ function sourceIn(text: string): Prefix | readonly [] {
 
 export function writePeer({ epoch, address, networks, sources = [], ...ipv6 }: PeerRecord): string {
   const listed = sources.length > 0 && { sources: sources.map(formatPrefix) };
-  return JSON.stringify({ epoch, address, networks: networks.map(formatPrefix), ...ipv6, ...listed });
+  return JSON.stringify({
+    epoch,
+    address,
+    networks: networks.map(formatPrefix),
+    ...ipv6,
+    ...listed,
+  });
 }
 
 /** By node name. */

@@ -117,7 +117,10 @@ function withSources(
   if (listed.length === 0) return list;
   const sources = uniqueSources(listed, list.ranges);
   // An earlier machine of a node's name has no address.
-  const peers = list.peers.map((peer) => ({ ...peer, sources: peer.address && sources.get(peer.node) }));
+  const peers = list.peers.map((peer) => ({
+    ...peer,
+    sources: peer.address && sources.get(peer.node),
+  }));
   return { ...list, peers, sources: sources.get(own) };
 }
 
@@ -139,7 +142,11 @@ function withTwins(prefix: Prefix, { ranges, reserved = [], peers, sources }: Pe
     ...sourcePart(sources),
     ranges: both(ranges),
     reserved: inside(reserved),
-    peers: peers.map((peer) => ({ ...peer, blocks: inside(peer.blocks), ...sourcePart(peer.sources) })),
+    peers: peers.map((peer) => ({
+      ...peer,
+      blocks: inside(peer.blocks),
+      ...sourcePart(peer.sources),
+    })),
   };
 }
 

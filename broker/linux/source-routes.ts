@@ -37,7 +37,9 @@ export function openSourceRoutes(netlink: Netlink, bridge: string): SourceRouteP
       return {
         ours: main.filter(({ protocol }) => protocol === PROTOCOL),
         // The route to the node from which a VM has just come goes in a moment.
-        foreign: main.filter(({ protocol }) => protocol !== PROTOCOL && protocol !== ROUTE_PROTOCOL),
+        foreign: main.filter(
+          ({ protocol }) => protocol !== PROTOCOL && protocol !== ROUTE_PROTOCOL,
+        ),
       };
     },
     async apply({ add, remove }) {

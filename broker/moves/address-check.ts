@@ -11,10 +11,18 @@ import { MAX_PAGE } from "#cluster/store.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
 import type { AddressStepOptions } from "./address-steps.ts";
 import type { AddressSteps } from "./take-action.ts";
-import { type OwnInCloud, compareAddresses, fetchMissing, recordBlocks } from "./moved-addresses.ts";
+import {
+  type OwnInCloud,
+  compareAddresses,
+  fetchMissing,
+  recordBlocks,
+} from "./moved-addresses.ts";
 import type { Rollback } from "./notice-rollback.ts";
 
-export interface AddressCheckOptions extends Pick<AddressStepOptions, "leasing" | "pool" | "ports"> {
+export interface AddressCheckOptions extends Pick<
+  AddressStepOptions,
+  "leasing" | "pool" | "ports"
+> {
   readonly node: string;
   readonly ownInCloud: OwnInCloud;
   /** pool.json lists no address any more that the store records for another node. */

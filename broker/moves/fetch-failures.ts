@@ -30,8 +30,16 @@ export interface FetchFailures {
   reports(others: readonly ProblemReport[]): readonly ProblemReport[];
 }
 
-export function keepFetchFailures({ node, ledger, ports, isOwn, now }: FailureOptions): FetchFailures {
-  const failures = new BoundedMap<Ip, { report: ProblemReport; at: Millis; vm: string }>(MAX_REPORTS);
+export function keepFetchFailures({
+  node,
+  ledger,
+  ports,
+  isOwn,
+  now,
+}: FailureOptions): FetchFailures {
+  const failures = new BoundedMap<Ip, { report: ProblemReport; at: Millis; vm: string }>(
+    MAX_REPORTS,
+  );
 
   /** The remedy would take the address from the node on which such a VM runs by now. */
   function hasLeft(vm: string): boolean {

@@ -20,7 +20,10 @@ export interface FollowerNode {
   readonly ahead: () => Millis;
 }
 
-type LocalFacts = Pick<FollowOptions, "hasAddress" | "hasOnlyOldLease" | "isNewcomer" | "firstSeen">;
+type LocalFacts = Pick<
+  FollowOptions,
+  "hasAddress" | "hasOnlyOldLease" | "isNewcomer" | "firstSeen"
+>;
 
 export function localFacts({ ledger, pool, ports, ahead }: FollowerNode): LocalFacts {
   /** A lease from the time of the MAC's present port is its VM's, even if that VM is idle. */
@@ -32,7 +35,9 @@ export function localFacts({ ledger, pool, ports, ahead }: FollowerNode): LocalF
     hasAddress(mac: Mac, ip: Ip) {
       // An earlier release kept the reservation of an address that left.
       const isAwaited = reservationFor(ledger, applicantOf({ mac }))?.ip === ip;
-      const isKnown = isAwaited ? ledger.heldByGuest(mac).length > 0 : isKnownMac(ledger, pool, mac);
+      const isKnown = isAwaited
+        ? ledger.heldByGuest(mac).length > 0
+        : isKnownMac(ledger, pool, mac);
       return ledger.offers.of(mac) !== undefined || (isKnown && !ports.hasSent(mac, ip));
     },
     hasOnlyOldLease: (mac) =>
@@ -47,7 +52,8 @@ export function localFacts({ ledger, pool, ports, ahead }: FollowerNode): LocalF
 /** The MAC has sent a frame. The host's name for it counts only for a VM's first interface. */
 export function wakeByName({ ledger, ports }: FollowerNode, follower: Follower, mac: Mac): void {
   const record = ledger.vms.ofMac(mac);
-  if (record !== undefined) return follower.wake(mac, record.macs[0] === mac ? record.name : undefined);
+  if (record !== undefined)
+    return follower.wake(mac, record.macs[0] === mac ? record.name : undefined);
   // The port may go while it is read. The VM's next frame tries again.
   void ports.cocoonName(mac).then(
     (name) => follower.wake(mac, name),
@@ -56,7 +62,10 @@ export function wakeByName({ ledger, ports }: FollowerNode, follower: Follower, 
 }
 
 /** A VM that a crashed node lists counts only if it was here in time. */
-export const departuresFor = ({ node, ports }: FollowerNode, follower: Follower): KeyView<Departures> => ({
+export const departuresFor = (
+  { node, ports }: FollowerNode,
+  follower: Follower,
+): KeyView<Departures> => ({
   prefixes: (keys) => [keys.departures()],
   parse({ key, value }, keys) {
     const listed = key === keys.departures(node) ? undefined : readDepartures(value);

@@ -41,7 +41,8 @@ async function whyUnreachable(
   const [[entry], own] = await Promise.all([store.get([keys.peers(to)]), routing.addresses()]);
   const address = readPeer(entry?.value ?? "")?.address;
   const isRouted =
-    address !== undefined && (routing.bgp || own.some(({ network }) => containsIp(network, address)));
+    address !== undefined &&
+    (routing.bgp || own.some(({ network }) => containsIp(network, address)));
   return isRouted
     ? undefined
     : `${to} is not on its link, so it cannot route the address there without the setting bgp`;

@@ -50,7 +50,8 @@ export type Awaited = "store" | "read" | "pool" | "set-up" | "other-node";
 /** Takes actions until the move waits. */
 export async function advance(acting: Acting, known: KnownMove): Promise<Awaited> {
   const { ip, move } = known;
-  const isToItself = move.step === "releasing" && [move.from, move.to].every((one) => isSame(one, acting.own));
+  const isToItself =
+    move.step === "releasing" && [move.from, move.to].every((one) => isSame(one, acting.own));
   const facts = { isLate: isLate(move), isHere: isToItself && (await acting.steps.isHere(ip)) };
   return perform(acting, known, nextNodeAction(typedMove(move), acting.own, facts));
 }

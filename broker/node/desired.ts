@@ -271,7 +271,9 @@ function forwardRules(network: NodeNetwork): readonly string[] {
     ]),
     // A router outside the cluster still sends a moved address, and its VM's source prefixes, to the node of its block.
     ...named([...new Set([...primary, ...between])]).flatMap((nic) =>
-      [...lentSubnets(network), ...ofFamily(network, network.peerSources ?? [])].map((cidr) => `${destination(cidr)}-i ${nic} -o ${nic} -j ACCEPT`),
+      [...lentSubnets(network), ...ofFamily(network, network.peerSources ?? [])].map(
+        (cidr) => `${destination(cidr)}-i ${nic} -o ${nic} -j ACCEPT`,
+      ),
     ),
     ...ofFamily(network, clusterCidrs).flatMap((cidr) => [
       `${cidr.length === 0 ? "" : `-s ${formatPrefix(cidr)} `}-o ${bridge} -j ACCEPT`,

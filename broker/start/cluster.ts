@@ -14,7 +14,6 @@ import { followOwnSources } from "#broker/peers/own-sources.ts";
 import type { PeerRoutes } from "#broker/peers/peer-routes.ts";
 import type { Task } from "#broker/task.ts";
 import type { ClusterNode, ClusterPart } from "./member.ts";
-import { movePorts } from "./move-ports.ts";
 import type { Network } from "./network.ts";
 import type { Host } from "./open.ts";
 import { siteOf } from "./vm-records.ts";
@@ -41,6 +40,7 @@ export async function wireCluster(
   if (store === undefined || !isLocal) peerRoutes.set(undefined);
   if (store === undefined) return { tasks: [] };
   const { joinCluster } = await import("./member.ts");
+  const { movePorts } = await import("#broker/moves/bridge-ports.ts");
   const ipv6 = isLocal
     ? (await import("./cluster-ipv6.ts")).wireClusterIpv6(host, owner)
     : undefined;

@@ -2,8 +2,7 @@
 
 import * as z from "zod/mini";
 import { type Ip, type Mac, parseIp, parseMac } from "#core/address/address.ts";
-import { MOVE_STEPS, isSame } from "#core/cluster/move.ts";
-import { isClaimed } from "#core/decide/keep-address.ts";
+import { MOVE_STEPS } from "#core/cluster/move.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { carriedPolicySchema } from "#cluster/node-policies.ts";
 import { type Read, attachedSchema, readAs } from "#cluster/records.ts";
@@ -75,10 +74,7 @@ export const moveSchema = z.looseObject({
   unused: z.optional(z.boolean()),
   /** The VM's node is dead. This names the VM as its lease or reservation does. */
   orphan: z.optional(z.string()),
-  /**
-   * The store named `from`, and the pool of `to` had the address. `asked`: `to` has given it up, and gets it back unless `from` has it.
-   * `taken`: `to` has corrected the store, and `from` must give it up. `conflict`: both use it.
-   */
+  /** The store named `from`, and the pool of `to` had the address. core/moves/move.ts explains the stages. */
   repair: z.optional(z.enum(["asked", "taken", "conflict"])),
   /** The node that is asked has confirmed that its pool had the address. */
   held: z.optional(z.boolean()),
@@ -126,16 +122,6 @@ export const leavingChanges = (
   { key: keys.unusual, value: move.to.node },
   ...(move.orphan === undefined ? [] : [{ key: keys.orphans(ip) }]),
 ];
-
-/**
- * Once a store has lost an address's key, it names the node of the block, although another node may serve the address. Without a
- * cloud to ask, only an operator may bring such an address home, and only while the store has no lease of it.
- */
-export function needsHolder(move: Move): boolean {
-  if (move.held === true) return false;
-  if (isClaimed(move)) return true;
-  return move.places.length === 0 && (!isSame(move.from, move.to) || move.lease !== undefined);
-}
 
 /** In the node's own block it needs no block of its own. */
 export const arrivalChanges = (

@@ -17,7 +17,8 @@ export function uniqueSources(
 ): ReadonlyMap<string, readonly Prefix[]> {
   // In this order, the prefixes inside another one follow it.
   const sorted = listed.toSorted(
-    ({ prefix: one }, { prefix: other }) => Number(one.base - other.base) || one.length - other.length,
+    ({ prefix: one }, { prefix: other }) =>
+      Number(one.base - other.base) || one.length - other.length,
   );
   const groups: [Listed, ...Listed[]][] = [];
   for (const one of sorted) {

@@ -43,4 +43,5 @@ export interface TypedMove {
   readonly hasLease: boolean;
 }
 
-export const stepOf = ({ state }: TypedMove): MoveStep => (state.is === "refused" ? state.at : state.is);
+export const stepOf = ({ state }: TypedMove): MoveStep =>
+  state.is === "refused" ? state.at : state.is;

@@ -8,7 +8,10 @@ import { typedMove, withState } from "#cluster/moves/move-codec.ts";
 import { readMove } from "#cluster/moves/move-record.ts";
 import { valueIn } from "#cluster/records.ts";
 
-const [OLD, NEW] = [{ node: "old", epoch: 1 }, { node: "new", epoch: 1 }];
+const [OLD, NEW] = [
+  { node: "old", epoch: 1 },
+  { node: "new", epoch: 1 },
+];
 const MAC = "52:54:00:00:00:01";
 const BASE = {
   step: "releasing",
@@ -20,7 +23,8 @@ const BASE = {
   since: "2027-01-01T00:00:00.000Z",
 };
 const CLOUD = [{ ...OLD, machine: { platform: "gke" } }];
-const stored = (fields: object) => valueIn({ value: JSON.stringify({ ...BASE, ...fields }) }, readMove)!;
+const stored = (fields: object) =>
+  valueIn({ value: JSON.stringify({ ...BASE, ...fields }) }, readMove)!;
 const NO_FACTS = { isLate: false, isHere: false };
 
 test.for([
@@ -35,7 +39,12 @@ test.for([
   ["a move in the cloud", { step: "moving" }, "wait", "wait"],
   ["a released address", { step: "accepting", held: true }, "wait", "accept"],
   ["a dead node's address", { step: "accepting", orphan: MAC }, "wait", "accept-if-unused"],
-  ["one that came from a living node", { step: "accepting", orphan: MAC, held: true }, "wait", "accept"],
+  [
+    "one that came from a living node",
+    { step: "accepting", orphan: MAC, held: true },
+    "wait",
+    "accept",
+  ],
   ["one that the new node refused", { step: "accepting", refused: "no" }, "wait", "wait"],
   ["an accepted address", { step: "arriving" }, "wait", "arrive"],
   ["a repair", { wakes: "", repair: "asked" }, "answer-repair", "wait"],

@@ -65,7 +65,11 @@ test("the router learns blocks and moved addresses, so a migrated VM outlives it
 
   await home.plug("up");
   await other.cocoonNet("vm", "set", "r", "--mac", "52:54:00:00:01:01", "--source", INSIDE);
-  await learns([...blocks, `${vm.end.address} via ${nodeAddress(other)}`, `${INSIDE} via ${nodeAddress(other)}`]);
+  await learns([
+    ...blocks,
+    `${vm.end.address} via ${nodeAddress(other)}`,
+    `${INSIDE} via ${nodeAddress(other)}`,
+  ]);
   vm.migrate(home);
   await expectAllPaths(guests, "back home");
   await learns([...blocks, `${INSIDE} via ${nodeAddress(home)}`]);

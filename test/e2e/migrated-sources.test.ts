@@ -27,9 +27,12 @@ test("a source prefix is reached from another node and from outside, wherever it
   for (const { namespace } of nodes) await shell(namespace, "iptables -P FORWARD DROP");
   async function expectReached() {
     for (const from of [...neighbours.map(({ namespace }) => namespace), site])
-      await expect.poll(() => from.exec(["ping", "-c", "1", "-W", "1", INSIDE])).toContain(" 1 received");
+      await expect
+        .poll(() => from.exec(["ping", "-c", "1", "-W", "1", INSIDE]))
+        .toContain(" 1 received");
   }
-  const routes = (node: typeof home) => node.namespace.exec(["ip", "route", "show", "192.168.50.0/24"]);
+  const routes = (node: typeof home) =>
+    node.namespace.exec(["ip", "route", "show", "192.168.50.0/24"]);
 
   await expectReached();
   router.migrate(other);
@@ -37,7 +40,9 @@ test("a source prefix is reached from another node and from outside, wherever it
   await expect.poll(() => routes(other)).toMatch(/^\S+ via \S+ dev cni0 [^\n]*\n$/);
   await expectReached();
   for (const node of nodes)
-    await expect.poll(async () => JSON.parse(await node.cocoonNet("status", "-o", "json")).problems).toEqual([]);
+    await expect
+      .poll(async () => JSON.parse(await node.cocoonNet("status", "-o", "json")).problems)
+      .toEqual([]);
 
   await other.cocoonNet("vm", "set", "r", "--source", "");
   await expect.poll(() => routes(home)).toBe("");

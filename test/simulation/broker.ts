@@ -7,7 +7,7 @@ import { loadLedger } from "#broker/leasing/recovery.ts";
 import { createSweeper } from "#broker/leasing/sweeper.ts";
 import { createServed } from "#broker/setup/served.ts";
 import { joinCluster } from "#broker/start/member.ts";
-import { movePorts } from "#broker/start/move-ports.ts";
+import { movePorts } from "#broker/moves/bridge-ports.ts";
 import { runTasks } from "#broker/task.ts";
 import { Health } from "#broker/telemetry/health.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";

@@ -219,7 +219,11 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
     troubles: "local",
     reportedAs: /does not reach/,
     edits: [
-      edit("broker/start/move-ports.ts", "if (portOf(mac) === port)", "if (portOf(mac) === -port)"),
+      edit(
+        "broker/moves/bridge-ports.ts",
+        "if (portOf(mac) === port)",
+        "if (portOf(mac) === -port)",
+      ),
     ],
   },
   {

@@ -13,10 +13,11 @@ import { inWords } from "#core/errors.ts";
 import { isOfContainer } from "#core/ledger/lease.ts";
 import { oneAtATime } from "#core/one-at-a-time.ts";
 import type { Millis } from "#core/time.ts";
-import type { MovePorts } from "#broker/moves/move-ports.ts";
+import type { Bridge } from "#broker/bridge/bridge.ts";
+import type { Guards } from "#broker/guards/guards.ts";
 import type { PortKernel } from "#broker/node/port-kernel.ts";
 import type { Telemetry } from "#broker/telemetry/telemetry.ts";
-import type { Services } from "./assemble.ts";
+import type { MovePorts } from "./move-ports.ts";
 
 const BROADCAST = macFromBytes(new Uint8Array(6).fill(0xff));
 /** MACs that are remembered. The oldest gives way. */
@@ -24,6 +25,12 @@ const LIMIT = 4_096;
 const REPEAT: Millis = 1_500;
 
 const ignore = (): void => undefined;
+
+interface PortServices {
+  readonly bridge: Bridge;
+  readonly guards: Guards;
+  readonly staleFlows: { restartFlows(ip: Ip): void };
+}
 
 interface Sighting {
   readonly port: number;
@@ -46,7 +53,7 @@ function twice(send: () => void): void {
 }
 
 export function movePorts(
-  { bridge, guards, staleFlows }: Pick<Services, "bridge" | "guards" | "staleFlows">,
+  { bridge, guards, staleFlows }: PortServices,
   kernel: Pick<PortKernel, "sendArpReply" | "learnedPort" | "scan">,
   log: Pick<Telemetry["log"], "warn">,
 ): MovePorts {
