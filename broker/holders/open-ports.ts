@@ -41,8 +41,11 @@ export class OpenPorts {
 
   /** Whether the source check stops the one machine behind the port from using an address without its lease. */
   isChecked(port: number): boolean {
-    const link = this.#options.bridge.links.get(port);
-    return link !== undefined && !leadsToMany(link) && this.#options.isChecked(port);
+    const { links, table } = this.#options.bridge;
+    const link = links.get(port);
+    // An attached veth passes one MAC, even if a bridge in the VM's jail is behind it.
+    const hasOne = link !== undefined && (!leadsToMany(link) || table.tiedMac(port) !== undefined);
+    return hasOne && this.#options.isChecked(port);
   }
 
   /** Whether the port leads to one machine, and a lease or its namespace shows that machine's address. */

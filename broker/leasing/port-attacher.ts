@@ -71,11 +71,14 @@ export class PortAttacher {
 
   /** Without `port`, all ports of the VM. Returns the released addresses. */
   detach(name: string, port?: string): Promise<readonly Ip[]> {
-    const { bridge } = this.#options;
+    const { leasing, bridge, guards } = this.#options;
     const nameOf = (one: VmPort): string | undefined =>
       bridge.attached.exists(one) ? bridge.links.get(one.index)?.name : one.name;
     return this.#inTurn(name, () => {
       bridge.links.catchUp();
+      // The address of a migrated VM follows it only if its departure was seen before its lease ended.
+      for (const mac of leasing.ledger.vms.get(name)?.macs ?? []) bridge.runsOn(mac);
+      guards.ports.sync();
       return this.#detach(name, (one) => port === undefined || nameOf(one) === port);
     });
   }

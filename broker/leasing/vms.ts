@@ -334,7 +334,12 @@ export class Vms implements VmLeasing {
         ? bridge.table.placement(mac) === undefined
         : guards.ports.claim(port, mac).kind !== "refused";
     if (!isOwn) guards.problems.spoofed(port, mac, message);
+    const attached = this.#attachedLease(mac, port);
+    if (attached !== undefined && message === "decline") {
+      const reason = `the VM declines ${attached.ip}, which it is attached with`;
+      this.#options.emit({ event: "dhcp.refused", mac, reason });
+    }
     // Only its manager ends an attached VM's lease.
-    return isOwn && this.#attachedLease(mac, port) === undefined;
+    return isOwn && attached === undefined;
   }
 }

@@ -48,6 +48,19 @@ test("--incoming leases nothing, and the address follows the migrated VM", async
   expect(await records(two)).not.toContain("live");
 });
 
+test("the address follows even if the old node has detached the VM first", async () => {
+  await one.namespace.exec(["ip", "tuntap", "add", "kept", "mode", "tap"]);
+  const tap = openLooseTap(one, "kept");
+  const { body } = await one.broker.ask("PUT", "/v1/vms/quick/ports/kept", { mac: mac(4) });
+  const { ip } = attachAnswer.parse(body);
+  const target = await start(two, "quick", "--mac", mac(4), "--incoming");
+  using _tap = target.tap;
+  tap[Symbol.dispose]();
+  expect((await one.broker.ask("DELETE", "/v1/vms/quick/ports")).body).toMatchObject({ released: [ip] });
+  announce(target.tap, mac(4));
+  await expect.poll(() => target.sends(ip)).toBe(true);
+});
+
 test("a VM that restarts on another node with its MAC keeps its address", async () => {
   const idle = await start(two, "unused", "--mac", mac(3), "--incoming");
   using _idle = idle.tap;

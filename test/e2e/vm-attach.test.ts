@@ -94,6 +94,7 @@ test("DHCP tells the same address, and the guest cannot end the lease", async ()
   const other = { type: "request", mac, requested: "10.94.0.78" } as const;
   expect(await node.vms.ask(other)).toMatchObject({ type: "nak" });
   expect(await stateOf(ip)).toBe("leased");
+  expect(node.broker.logs()).toContain(`the VM declines ${ip}`);
 });
 
 test.each(["runs", "is gone"])("a fork never affects a parent that %s", async (fate) => {
