@@ -31,7 +31,7 @@ function bridgeWith(link: object, holderOf: (wanted: Ip) => Mac | undefined, isC
         all: () => [port],
         isOnBridge: () => true,
       },
-      table: { macsOn: () => new Set(), presentOn: () => PORT },
+      table: { macsOn: () => new Set(), presentOn: () => PORT, tiedMac: () => undefined },
       leases: { holds: () => false },
       groups: { siblingIps: () => [] },
       options: { ledger, pool: ours, limit: 32, now: () => timing.now },

@@ -56,7 +56,9 @@ test("the address follows even if the old node has detached the VM first", async
   const target = await start(two, "quick", "--mac", mac(4), "--incoming");
   using _tap = target.tap;
   tap[Symbol.dispose]();
-  expect((await one.broker.ask("DELETE", "/v1/vms/quick/ports")).body).toMatchObject({ released: [ip] });
+  expect((await one.broker.ask("DELETE", "/v1/vms/quick/ports")).body).toMatchObject({
+    released: [ip],
+  });
   announce(target.tap, mac(4));
   await expect.poll(() => target.sends(ip)).toBe(true);
 });

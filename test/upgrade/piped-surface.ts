@@ -191,6 +191,8 @@ export async function pipedSurface(build: string): Promise<readonly string[]> {
   await record(sentences, "vm import", file("hosts"));
   await record(words, "vm remove", "db");
   await record(words, "vm release", "absent");
+  await record(firstLine, "vm attach", `job --port ${vms.plug(client(8)).name}`);
+  await record(words, "vm detach", "job");
   await record(sentences, "node drain", other.name);
   await record(sentences, "node drain --undo", other.name);
   vms.unplug(client(1));
