@@ -61,7 +61,8 @@ workers=${TEST_JOBS:-$workers}
 SLOW='long-emulated long-traffic long-bench long-cloud-kill long-install-page long-upgrade long-newer-etcd
   long-fuzz long-torture long-takeover long-mass-death long-hundred-nodes kubernetes
   slow-remedies slow-packaging slow-torture slow-system slow-crash slow-faults slow-traffic slow-upgrade slow-e2e slow-cloud-e2e
-  quick-e2e unit quick-conformance quick-traffic unit-isolated slow-stores slow-fuzz long-reproducible long-lost-del'
+  quick-e2e quick-packaging quick-cloud-e2e unit-isolated quick-conformance quick-web unit
+  slow-stores slow-fuzz long-reproducible long-lost-del'
 # The most files in one job of a large folder.
 SHARE_FILES=6
 UNIT_SHARES=4
