@@ -1,6 +1,6 @@
 // Short-lived VMs on a /24 whose addresses have all been used before: how soon one has a network, and how many start in a second.
 
-import { setTimeout as delay } from "node:timers/promises";
+import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
 import { type DhcpServer, startDnsmasq, startKea, startOurs } from "#bench/dhcp-servers.ts";
 import { median } from "#bench/median.ts";
 import { SMALL_POOL, attachVm } from "#bench/node.ts";
@@ -61,7 +61,11 @@ async function batch<Result>(
     running.push(vm);
     return vm;
   };
-  while (results.length < count) results.push(await boot(plug));
+  while (results.length < count) {
+    results.push(await boot(plug));
+    // This process reads the server's log, and a guest blocks it.
+    await nextTurn();
+  }
   if (new Set(running.map(({ address }) => address)).size < count)
     throw new Error("two running VMs have the same address");
   if (releases) for (const vm of running) vm.release();
