@@ -21,7 +21,7 @@ export interface LogDestination {
  * that can be written again. `write` is write(2): it answers how much was taken in, or throws.
  */
 export function createLogDestination(
-  write: (bytes: Buffer) => number = writePatiently,
+  write: (bytes: Buffer) => number = patiently((bytes) => writeSync(STANDARD_ERROR, bytes)),
   style: (json: string) => string = (json) => json,
 ): LogDestination {
   let lost = 0;
@@ -59,14 +59,21 @@ export function createLogDestination(
 const gapLine = (count: number, reason: string): string =>
   `${JSON.stringify({ level: "warn", lost: count, msg: `${count} log lines could not be written: ${reason}` })}\n`;
 
-function writePatiently(bytes: Buffer): number {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return writeSync(STANDARD_ERROR, bytes);
-    } catch (thrown) {
-      const full = hasCode(thrown, "EAGAIN");
-      if (!full || attempt === TRIES) throw thrown;
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, TRY_AFTER);
+/** Waits for a full pipe. Once such a wait was in vain, it waits no more until the reader has taken something. */
+export function patiently(write: (bytes: Buffer) => number): (bytes: Buffer) => number {
+  let isStalled = false;
+  return (bytes) => {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        const written = write(bytes);
+        isStalled = false;
+        return written;
+      } catch (thrown) {
+        if (!hasCode(thrown, "EAGAIN")) throw thrown;
+        isStalled ||= attempt === TRIES;
+        if (isStalled) throw thrown;
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, TRY_AFTER);
+      }
     }
-  }
+  };
 }

@@ -1,7 +1,7 @@
 // A log that cannot be written loses lines, and says so when it can be again; whoever logs never notices.
 
 import { expect, test } from "vitest";
-import { createLogDestination } from "#service/log-destination.ts";
+import { createLogDestination, patiently } from "#service/log-destination.ts";
 
 /** A file descriptor with so much space; it takes `most` bytes at once. */
 function disk(most = Infinity) {
@@ -60,4 +60,22 @@ test("a line that was cut short does not spoil the one behind it", () => {
     "whole",
     "",
   ]);
+});
+
+test("a reader that has stalled is waited for once, and again after it has recovered", () => {
+  let [refusals, attempts] = [Infinity, 0];
+  const log = createLogDestination(
+    patiently((bytes) => {
+      attempts++;
+      if (refusals-- > 0) throw Object.assign(new Error("full"), { code: "EAGAIN" });
+      return bytes.length;
+    }),
+  );
+  for (let line = 0; line < 10; line++) log.write("lost\n");
+  expect([log.lost(), attempts]).toEqual([10, 20 + 9]);
+  refusals = 0;
+  log.write("written\n");
+  refusals = 3;
+  log.write("written after a wait\n");
+  expect(log.lost()).toBe(10);
 });
