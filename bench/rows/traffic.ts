@@ -23,6 +23,7 @@ const PREFIX_LENGTH = 15;
 const BARE_GUEST = "10.90.0.2";
 const IPV6 = { base: "fd00:90::", node: "2001:db8::2", outside: "2001:db8::1" };
 const GOAL = 0.92;
+const OPEN_VM = "an open VM on such a node";
 const OPEN_NODE = "a node without policies";
 const CROWD = 1_000;
 
@@ -115,7 +116,7 @@ async function bare(ports: number, family: Family): Promise<Subject> {
   return await measured(undo, node, family, async () => BARE_GUEST);
 }
 
-/** Every VM gets the policy as its own, so that each has its elements in the kernel's maps. */
+/** With `policy` for the measured VM, every other VM gets `public` as its own, and so has its elements in the kernel's maps. */
 async function crowded(dist: string, policy?: string): Promise<Subject> {
   await using undo = new AsyncDisposableStack();
   const { namespace, broker } = undo.use(await startNode({ dist }));
@@ -123,8 +124,8 @@ async function crowded(dist: string, policy?: string): Promise<Subject> {
   return await measured(undo, namespace, 4, async (guest) => {
     const address = await leaseOf(guest);
     const { leases } = leasesAnswer.parse((await broker.ask("GET", "/v1/leases")).body);
-    for (const { mac } of policy === undefined ? [] : leases) {
-      const { status, body } = await broker.ask("PUT", `/v1/vms/${mac}`, { policy });
+    for (const { mac, ip: held } of policy === undefined ? [] : leases) {
+      const { status, body } = await broker.ask("PUT", `/v1/vms/${mac}`, { policy: held === address ? policy : "public" });
       if (status !== 200) throw new Error(`${mac} got no policy: ${JSON.stringify(body)}`);
     }
     return address;
@@ -137,10 +138,10 @@ const policyRow: Row = {
   rounds: 100,
   together: 10,
   ours: (dist) => crowded(dist, "public"),
-  peers: { [OPEN_NODE]: () => crowded(DIST) },
+  peers: { [OPEN_VM]: () => crowded(DIST, "open"), [OPEN_NODE]: () => crowded(DIST) },
   goals: {
-    "packets out against an open VM": atLeast(0.9, "×", against(OPEN_NODE, OUT)),
-    "packets in against an open VM": atLeast(0.9, "×", against(OPEN_NODE, IN)),
+    "packets out against an open VM": atLeast(0.9, "×", against(OPEN_VM, OUT)),
+    "packets in against an open VM": atLeast(0.9, "×", against(OPEN_VM, IN)),
   },
 };
 

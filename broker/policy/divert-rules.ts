@@ -21,6 +21,7 @@ export function divertChains(rules: PolicyRules): readonly string[] {
   return [
     chain("frames", [
       hook("prerouting", -300),
+      "meta pkttype host meta protocol ip accept",
       `ether type ip6 iifname @ports ether saddr != @macs ${notTwin}jump unknown_mac`,
       "meta pkttype != other accept",
       "iifname @elsewhere accept",
@@ -57,6 +58,7 @@ export function divertChains(rules: PolicyRules): readonly string[] {
     // The inet table cannot tell which VM has an IPv6 address that the node did not give.
     chain("unmanaged", [
       hook("output", -300),
+      "meta protocol != ip6 accept",
       `ip6 daddr != { ${managed.join(", ")} } ether daddr @macs counter drop`,
     ]),
   ];

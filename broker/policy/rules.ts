@@ -30,11 +30,14 @@ export function policyChains(rules: PolicyRules): readonly string[] {
       `iifname ${bridge} goto sender`,
     ]),
     chain("to_bridge", [
+      `iifname ${bridge} jump between_guests`,
+      ...endRules(rules, "daddr"),
+    ]),
+    chain("between_guests", [
       // br_netfilter shows bridged frames here. The bridge table judges these.
       `${NOT_UNICAST} accept`,
       `${DISCOVERY} accept`,
-      `iifname ${bridge} jump sender`,
-      "goto receiver",
+      "goto sender",
     ]),
     chain("input", [
       hook("input", -5),
@@ -50,7 +53,6 @@ export function policyChains(rules: PolicyRules): readonly string[] {
     ]),
     ...(rules.resolverPorts.size === 0 ? [] : [chain("lookups", lookupRules(rules))]),
     chain("sender", endRules(rules, "saddr")),
-    chain("receiver", endRules(rules, "daddr")),
     // A static VM sends before it has its lease. A reset would end that connection.
     chain("unleased", ["counter drop"]),
     ...[...rules.policies].flatMap(([name, policy]) => chainsOf(rules, name, policy)),
@@ -75,7 +77,7 @@ function endRules(rules: PolicyRules, field: "saddr" | "daddr"): readonly string
   ];
   const byDefault = isSender
     ? [...tooBig, `goto from_${rules.defaultPolicy}`]
-    : [`goto to_${rules.defaultPolicy}`];
+    : [`${NOT_UNICAST} return`, `goto to_${rules.defaultPolicy}`];
   return [
     ...own,
     ...(isSender ? [`ether saddr @confined goto from_${CLOSED}`] : []),
@@ -87,6 +89,8 @@ function endRules(rules: PolicyRules, field: "saddr" | "daddr"): readonly string
 /** `from_` and `to_` choose the list by who opened the connection. `out_` and `in_` return for a packet that they allow. */
 function chainsOf(rules: PolicyRules, name: string, policy: Policy): readonly string[] {
   const choose = (original: string, reply: string, onError: string): readonly string[] => [
+    // Nearly every packet belongs to a connection that the VM has opened.
+    `ct state established ct direction ${original === "out" ? "original" : "reply"} goto out_${name}`,
     "ct state invalid,untracked drop",
     `${ICMP_ERROR} ${onError}`,
     `ct direction original goto ${original}_${name}`,
