@@ -1,6 +1,7 @@
 // Random policies against a model of the manual's rules, by real packets on every path and in both families.
 
 import { BlockList } from "node:net";
+import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { sh } from "#test/e2e/linux-vm.ts";
 import { NODE_IP } from "#test/kit/node.ts";
@@ -12,6 +13,7 @@ import { type End, PORTS, type Protocol, openFlow } from "./wire.ts";
 
 const ROUNDS = process.env["TEST_SWEEPS"] === "whole" ? 40 : 4;
 const PROBES = 120;
+const LONGEST_ACK_DELAY_MS = 200;
 const FORWARDED = 8_443;
 const seed = testSeed();
 
@@ -162,6 +164,8 @@ test.each([
       ]),
     );
     if (round > 0) {
+      // A delayed ACK between the reload and the last change would meet a policy that the model does not know.
+      await delay(LONGEST_ACK_DELAY_MS);
       await site.reload({ ...settings, "vm-policy": byDefault, policies });
       // The call returns when the kernel has the reloaded rules.
       await site.node.broker.ask("PUT", "/v1/vms/idle", {
