@@ -125,7 +125,9 @@ async function crowded(dist: string, policy?: string): Promise<Subject> {
     const address = await leaseOf(guest);
     const { leases } = leasesAnswer.parse((await broker.ask("GET", "/v1/leases")).body);
     for (const { mac, ip: held } of policy === undefined ? [] : leases) {
-      const { status, body } = await broker.ask("PUT", `/v1/vms/${mac}`, { policy: held === address ? policy : "public" });
+      const { status, body } = await broker.ask("PUT", `/v1/vms/${mac}`, {
+        policy: held === address ? policy : "public",
+      });
       if (status !== 200) throw new Error(`${mac} got no policy: ${JSON.stringify(body)}`);
     }
     return address;

@@ -29,10 +29,7 @@ export function policyChains(rules: PolicyRules): readonly string[] {
       `oifname ${bridge} goto to_bridge`,
       `iifname ${bridge} goto sender`,
     ]),
-    chain("to_bridge", [
-      `iifname ${bridge} jump between_guests`,
-      ...endRules(rules, "daddr"),
-    ]),
+    chain("to_bridge", [`iifname ${bridge} jump between_guests`, ...endRules(rules, "daddr")]),
     chain("between_guests", [
       // br_netfilter shows bridged frames here. The bridge table judges these.
       `${NOT_UNICAST} accept`,
