@@ -60,7 +60,7 @@ torture-cluster: setup build ## Torture a cluster: partitions, deaths, stopped c
 	@test/setup/lane.sh node test/torture/cluster/long.ts
 
 torture-long: setup build ## The same with planted bugs for all of it to find, one part for every two processors (as root, some hours on two)
-	@$(MAKE) --no-print-directory --jobs $$((($$(nproc) + 1) / 2)) --keep-going torture-long-node torture-long-planted torture-long-cluster torture-long-moves
+	@$(MAKE) --no-print-directory --jobs $$((($$(nproc) + 1) / 2)) --keep-going torture-long-node torture-long-planted torture-long-cluster torture-long-moves simulate
 
 # The simulated runs only compute. They yield to the clusters, whose sessions end after 2 s.
 torture-long-node:

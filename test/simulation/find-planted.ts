@@ -10,10 +10,11 @@ const { values } = parseArgs({
   options: { faults: { type: "string", default: "10000" }, only: { type: "string", default: "" } },
 });
 
-for (const { bug, edits, reportedAs } of plantedInSimulation) {
+for (const { bug, edits, reportedAs, faults } of plantedInSimulation) {
   if (!bug.includes(values.only)) continue;
   const program = await bundleSimulation("planted", edits);
   const options = [program, "--faults", values.faults, "--shrink", "0"];
+  if (faults !== undefined) options.push("--only", faults);
   const { stdout } = spawnSync(process.execPath, options, { encoding: "utf8" });
   const failure = /^failed .*/.exec(stdout)?.[0] ?? "";
   const isCaught = reportedAs.test(failure);

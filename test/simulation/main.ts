@@ -16,12 +16,14 @@ const { values } = parseArgs({
   options: {
     seed: { type: "string", default: "1" },
     faults: { type: "string", default: "1000" },
+    only: { type: "string" },
     plan: { type: "string" },
     failure: { type: "string" },
     shrink: { type: "string", default: "200" },
   },
 });
 const print = (line: string) => process.stdout.write(`${line}\n`);
+const only = values.only === undefined ? undefined : new RegExp(values.only);
 const counts = new Map<string, number>();
 const digest = createHash("sha256");
 const faults = () =>
@@ -63,7 +65,7 @@ if (values.plan !== undefined)
   hasPassed = await play(JSON.parse(readFileSync(values.plan, "utf8")));
 else
   for (let episode = 0; hasPassed && faults() < Number(values.faults); episode++)
-    hasPassed = await play(planOf(episodeSeed(Number(values.seed), episode), OPERATIONS));
+    hasPassed = await play(planOf(episodeSeed(Number(values.seed), episode), OPERATIONS, only));
 
 if (hasPassed) {
   const { user, system } = process.cpuUsage();

@@ -223,11 +223,13 @@ export async function perform(world: World, operation: Operation, played: Operat
   for (const one of world.machines) if (one.process.writesLeft === 0) one.startBroker();
 }
 
-/** Each run leaves out some kinds of fault, so that the others meet more often. */
-export function planOf(seed: number, length: number): Plan {
+/** Each run leaves out some kinds of fault, so that the others meet more often. With `only`, it has just those. */
+export function planOf(seed: number, length: number, only?: RegExp): Plan {
   const random = randomFrom(seed);
   const kinds = Object.entries(OPERATIONS).flatMap(([kind, { weight }]) =>
-    isFault(kind) && random.chance(0.3) ? [] : Array<Kind>(2 * weight).fill(kind as Kind),
+    isFault(kind) && (only ? !only.test(kind) : random.chance(0.3))
+      ? []
+      : Array<Kind>(2 * weight).fill(kind as Kind),
   );
   const operations = Array.from({ length }, () => ({
     kind: random.pick(kinds),

@@ -4,25 +4,36 @@ import { type Planted, edit } from "#test/torture/planted.ts";
 
 const DUPLICATE = /is in the pools of|is leased on/;
 
-export const forgetfulNodes: Planted = {
+const RESTORES = "while a node is off|forgotten";
+
+interface PlantedInSimulation extends Planted {
+  /** A pattern of the faults that bring it out. Without it, all are played. */
+  readonly faults?: string;
+}
+
+export const forgetfulNodes: PlantedInSimulation = {
+  faults: RESTORES,
   bug: "nodes do not remember each other's blocks",
   reportedAs: /is in the pools of/,
   edits: [edit("broker/cluster/peer-feed.ts", "noteBlocks?.(config.id, blocks);", "")],
 };
 
-export const plantedInSimulation: readonly Planted[] = [
+export const plantedInSimulation: readonly PlantedInSimulation[] = [
   forgetfulNodes,
   {
+    faults: RESTORES,
     bug: "lost blocks are reported, and given away all the same",
     reportedAs: /is in the pools of/,
     edits: [edit("cluster/claimed-blocks.ts", "...networks, ...lost]", "...networks]")],
   },
   {
+    faults: RESTORES,
     bug: "the roll call waits for no node",
     reportedAs: DUPLICATE,
     edits: [edit("core/moves/restore.ts", "return { unchecked: [", "return { unchecked: [], _: [")],
   },
   {
+    faults: "forgotten",
     bug: "a repaired host takes its subnet with the addresses that live elsewhere",
     reportedAs: /is in the pools of/,
     edits: [edit("cli/new-pool.ts", "ips.reduce(giveUpAddress, holdings)", "holdings")],
@@ -74,6 +85,7 @@ export const plantedInSimulation: readonly Planted[] = [
     ],
   },
   {
+    faults: "answers|loses",
     bug: "a write to the store that failed is forgotten",
     reportedAs: /the store lacks/,
     edits: [

@@ -1,5 +1,5 @@
 // Runs the cluster simulation.
-// node test/simulation/run.ts [--seed n] [--faults n] [--plan FILE] [--shrink TRIES] [--failure PATH]
+// node test/simulation/run.ts [--seed n] [--faults n] [--only FAULTS] [--plan FILE] [--shrink TRIES] [--failure PATH]
 
 import { spawnSync } from "node:child_process";
 import { bundleSimulation } from "./bundle.ts";

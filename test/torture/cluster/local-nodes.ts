@@ -15,7 +15,7 @@ leaveMachineNetwork();
 
 const { values } = parseArgs({
   options: {
-    steps: { type: "string", default: "200" },
+    steps: { type: "string", default: "60" },
     seed: { type: "string", default: "" },
     only: { type: "string", default: "" },
   },

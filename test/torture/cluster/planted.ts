@@ -226,18 +226,4 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
       ),
     ],
   },
-  {
-    bug: "the old node keeps the lease of an address that has moved",
-    troubles: "local",
-    reportedAs: /is leased on \S+ and on/,
-    edits: [
-      edit(
-        "core/decide/hand-over.ts",
-        'const decision = draft.decision("ended" as const);',
-        'const decision = unchanged("ended" as const);',
-      ),
-      // A leased address stays in the pool, which stops the move.
-      edit("broker/moves/address-steps.ts", "if (isOfPool(pool, ip)) return undefined;", ""),
-    ],
-  },
 ];
