@@ -20,6 +20,8 @@ const AFTER_MS = 1_500;
 const QUIET_IPV6 = ["accept_dad", "router_solicitations"].map(
   (name) => `net.ipv6.conf.default.${name}=0`,
 );
+/** Even without spanning tree, the bridge reports each port again when its forward delay of 15 real seconds has passed. */
+const NO_DELAY = ["type", "bridge", "forward_delay", "0"];
 
 export const PHASES = {
   start: "a start with 140 VMs",
@@ -81,6 +83,7 @@ const afterRestart =
 
     const origin = { wall: Date.now(), boot: Math.floor(uptime() * 1_000) };
     await using killed = await DrivenBroker.start(node, dist, origin);
+    await killed.whileBlocked(() => net.node.exec(["ip", "link", "set", node.bridge, ...NO_DELAY]));
     await clients.lease(killed, await plugInto(killed, count));
     await killed.advance(AFTER_MS);
     await killed[Symbol.asyncDispose]();
