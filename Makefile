@@ -124,7 +124,7 @@ cost: setup build ## Count the broker's calls, system calls and bytes written: m
 cost-check: setup build ## Fail if a stable count exceeds bench/cost/recorded.json by 3 % (as root)
 	@$(COST) --check
 
-cost-record: setup build ## Write today's counts to bench/cost/recorded.json (as root)
+cost-record: setup build ## Write today's counts to bench/cost/recorded.json and docs/performance.md (as root)
 	@$(COST) --record
 
 fuzz: setup build ## Fuzz packets, requests and calls at length (as root)
