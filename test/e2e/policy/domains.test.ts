@@ -121,6 +121,14 @@ test("a VM reaches what its listed domains resolve to, and its other queries sta
     [],
     [WEB],
   ]);
+
+  // A reload drops two policies and their domains, and keeps the connection to the one that stays.
+  await site.reload({ policies: { pypi: policies.pypi }, "drop-node-access": true });
+  await site.setPolicy(other, "pypi");
+  expect([await pypi.exchange(), await lookUp(other, "secret.example")]).toEqual(["answered", []]);
+  const saved = await sh(node, "nft list table inet cocoon-net-policy");
+  expect(saved.match(/set answers4_/g)).toHaveLength(1);
+  await node.namespace.exec(["unshare", "--net", "nft", "-f", "-"], { input: saved });
   expect(node.broker.logs()).not.toContain("another program changed");
   expect(await site.problems()).toEqual([]);
 });
