@@ -21,6 +21,12 @@ const MAX_OWNERS = Math.floor(MAX_PAGE / 3);
 
 type Membership = Pick<Joined, "central" | "member">;
 
+interface Missing {
+  readonly block: RecordedBlock;
+  readonly fate: ReturnType<typeof fateOf>;
+  readonly hasOwnerChecked: boolean;
+}
+
 export interface Rollback {
   readonly marker: Entry;
   /** Present while this node has yet to compare its addresses. Call it after the comparison. */
@@ -81,8 +87,11 @@ export function watchRollback({ node, path, noticed, trouble }: RollbackOptions)
     return revision < highest;
   }
 
-  /** Forgets the blocks that their owners have released. Returns the owners that the store has lost. */
-  async function lostOwners({ central }: Membership, marker?: Entry): Promise<readonly string[]> {
+  /** Forgets the blocks that their owners have released, and returns the others that the store lacks. */
+  async function missingBlocks(
+    { central }: Membership,
+    marker?: Entry,
+  ): Promise<readonly Missing[]> {
     const { store, keys } = central;
     const gone = blocksWithout(seen.blocks, stored);
     const owners = [...new Set(gone.map((block) => block.node))].slice(0, MAX_OWNERS);
@@ -90,13 +99,17 @@ export function watchRollback({ node, path, noticed, trouble }: RollbackOptions)
     const found = await store.get(
       owners.flatMap((name) => [keys.nodes(name), keys.ended(name), keys.rollbackCheck(name)]),
     );
-    const fates = Map.groupBy(gone, (block) => {
+    const missing = gone.flatMap((block) => {
       const at = 3 * owners.indexOf(block.node);
-      return at < 0 ? "open" : fateOf(block, ownerIn(found.slice(at, at + 3), marker));
+      if (at < 0) return [];
+      const owner = ownerIn(found.slice(at, at + 3), marker);
+      return { block, fate: fateOf(block, owner), hasOwnerChecked: owner.hasChecked };
     });
-    const released = new Set(fates.get("released"));
+    const released = new Set(
+      missing.flatMap(({ block, fate }) => (fate === "released" ? block : [])),
+    );
     if (released.size > 0) remember({ blocks: seen.blocks.filter((one) => !released.has(one)) });
-    return fates.get("lost")?.map((block) => block.node) ?? [];
+    return missing.filter(({ fate }) => fate !== "released");
   }
 
   async function check(joined: Membership): Promise<Rollback | undefined> {
@@ -113,8 +126,12 @@ export function watchRollback({ node, path, noticed, trouble }: RollbackOptions)
     const isNamed = (name: string): boolean =>
       name === node || nodesInMarker(marker).includes(name);
     const isBehind = isLower || (lastSeen?.revision ?? 0n) < revision;
-    const lost = await lostOwners(joined, marker);
-    if ((isBehind && !(isPending && nodes.every(isNamed))) || !lost.every(isNamed)) {
+    const missing = await missingBlocks(joined, marker);
+    const lost = missing.flatMap(({ block, fate }) => (fate === "lost" ? block.node : []));
+    // The marker may have come back with the backup, together with checks that are older than the loss.
+    const isMarked =
+      isPending && nodes.every(isNamed) && !missing.some(({ hasOwnerChecked }) => hasOwnerChecked);
+    if ((isBehind && !isMarked) || !lost.every(isNamed)) {
       const value = await markerText(central, [...nodes, ...lost]);
       // A second restore of the same backup must be noticed too.
       const changes = [{ key: keys.rollback, value }, ...lastStep(central, node, node)];
@@ -186,6 +203,7 @@ function ownerIn([record, ended, checked]: readonly (Entry | undefined)[], marke
   return {
     epoch: Math.max(...epochs.map((epoch) => epoch ?? 0)),
     revision: written > buried ? written : buried,
+    hasChecked: isAfterMarker,
     isExcused: isAfterMarker && lostInCheck(checked) === undefined,
   };
 }

@@ -5,6 +5,7 @@ import { pauseReclaim, resumeReclaim } from "#cluster/reclaim/pause.ts";
 import { readBlock, valueIn } from "#cluster/records.ts";
 import type { Ip } from "#core/address/address.ts";
 import { containsIp } from "#core/address/prefix.ts";
+import { MEMBER_FILE, readEpoch } from "#state/member-file.ts";
 import { command, forget } from "./commands.ts";
 import type { Machine } from "./machine.ts";
 import { sleep, time } from "./time.ts";
@@ -26,6 +27,12 @@ function ownerInStore({ store }: World, ip: Ip): string | undefined {
 function routeOf({ routes }: Machine, ip: Ip): string | undefined {
   const around = routes.filter(({ block }) => containsIp(block, ip));
   return around.toSorted((one, other) => other.block.length - one.block.length)[0]?.node;
+}
+
+/** A store that has lost a name gives its next machine the same epoch. */
+async function isInUseAgain(world: World, node: string, epoch: number): Promise<boolean> {
+  const machine = world.nodes().find(({ name }) => name === node);
+  return machine !== undefined && (await readEpoch(`/${node}/${MEMBER_FILE}`)) <= epoch;
 }
 
 /** Without `pauses`, the operator leaves it to the nodes to notice. */
@@ -52,7 +59,8 @@ export async function restoreStore(world: World, { pauses }: { pauses: boolean }
   for (const { ip, witnesses } of lost)
     if (!witnesses.some((node) => reachable.includes(node) && isMember(node)))
       world.undetectable.add(ip);
-  for (const { node, epoch } of world.forgotten) await forget(world, node, epoch);
+  for (const { node, epoch } of world.forgotten)
+    if (!(await isInUseAgain(world, node, epoch))) await forget(world, node, epoch);
   if (pauses) await command(world, "reclaim resume", resumeReclaim);
   return true;
 }

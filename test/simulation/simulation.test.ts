@@ -65,6 +65,20 @@ test("an address that a node remembers on a silent node cannot be moved home", a
   expect(output).not.toContain("move succeeded");
 });
 
+test("a check that the backup contains does not count for a later restore", async () => {
+  const output = await replay(program, [
+    ["power fails", 3],
+    ["store is restored", 1, 0],
+    ["store is backed up", 1],
+    ["machine boots", 3],
+    ["power fails", 2],
+    ["block is added", 1],
+    ["store is restored while a node is off", 1],
+    ...Array.from({ length: 5 }, () => ["block is added", 3] as const),
+  ]);
+  expect(output).toMatch(/^ +5 {2}pool add succeeded[^]*^passed/m);
+});
+
 test("without the nodes' memory that subnet is given twice, and the plan shrinks", async () => {
   const planted = await bundleSimulation("test-planted", forgetfulNodes.edits);
   const output = await replay(planted, lateNode(0));
