@@ -1,8 +1,8 @@
 // Finds the host's firewall rules that stop guests' IPv4 connections and have no counterpart in IPv6.
 // Each drop rule yields one sample packet. A rule is IPv4-only if the same packet passes in IPv6. No packet is sent.
 
-import { type Ip, ipFromNumber } from "#core/address/address.ts";
-import { type Prefix, containsPrefix, formatPrefix, prefixLast } from "#core/address/prefix.ts";
+import { type Ip, ip as toIp, ipFromNumber } from "#core/address/address.ts";
+import { type Prefix, containsPrefix, formatPrefix, prefixLast, prefixOf } from "#core/address/prefix.ts";
 import { twinOf, twinPrefix } from "#core/address/twin.ts";
 import {
   type Chain,
@@ -30,6 +30,10 @@ const ANY_PORT = "9";
 const PROGRAM_CHAIN =
   /^(COCOON-NET-|KUBE-|CNI-|cali-|CILIUM|LIBVIRT_|NETAVARK|DOCKER(?!-USER)|ts-)/;
 const PROGRAM_TABLE = / (cocoon-net|kube|calico|cilium|docker|libvirt|netavark)/;
+/** Docker 28 guards each container in the raw table, outside its own chains. The rule excepts the container's bridge. */
+const DOCKER_BRIDGE = /^(docker0|docker_gwbridge|br-[0-9a-f]{12})$/;
+/** This network, loopback, multicast and broadcast. No connection of a guest has such an end. */
+const NO_HOSTS = [prefixOf(toIp("0.0.0.0"), 8), prefixOf(toIp("127.0.0.0"), 8), prefixOf(toIp("224.0.0.0"), 3)];
 
 export interface GuestNetwork {
   readonly bridge: string;
@@ -171,6 +175,10 @@ const rangesIn = (rule: DropRule, field: Field): readonly Prefix[] | undefined =
 const isOwn = ({ subnets }: GuestNetwork, range: Prefix): boolean =>
   subnets.some((subnet) => containsPrefix(subnet, range));
 
+const isOfDocker = ({ hook, conditions }: DropRule): boolean =>
+  hook === "prerouting" &&
+  conditions.some((one) => one?.field === "in" && one.negated && DOCKER_BRIDGE.test(one.values[0] ?? ""));
+
 const peerField = (direction: Direction): Field => (direction === "in" ? "source" : "destination");
 
 const hostsNamedIn = (rules: readonly DropRule[], direction: Direction): readonly Ip[] =>
@@ -210,9 +218,14 @@ function connectionsOf(
   );
   const guests = coversAll === false ? named?.filter((range) => isOwn(network, range)) : undefined;
   const isBetweenGuests = direction === "out" && required(rule, "out")?.[0] === network.bridge;
-  const peers =
-    rangesIn(rule, peerField(direction))?.[0] ?? (isBetweenGuests ? network.subnets[0] : undefined);
+  const ends = rangesIn(rule, peerField(direction)) ?? [];
+  const hosts = ends.find((range) => !NO_HOSTS.some((none) => containsPrefix(none, range)));
+  if ((ends.length > 0 && hosts === undefined) || isOfDocker(rule)) return [];
+  const peers = hosts ?? (isBetweenGuests ? network.subnets[0] : undefined);
   if (direction === "in" && peers !== undefined && isOwn(network, peers)) return [];
+  // Before routing, the destination may be any host. The direction `out` reports that rule.
+  const isElsewhere = peers !== undefined && peers.length > 0 && !isOwn(network, peers);
+  if (direction === "node" && rule.hook === "prerouting" && isElsewhere) return [];
   const ports = required(rule, "destinationPort");
   const protocol = required(rule, "protocol")?.[0] ?? (ports && "tcp");
   return (guests ?? [undefined]).map((some) => ({

@@ -18,7 +18,11 @@ const NETWORK = {
 
 function filter(lines: readonly string[]) {
   const chains = ["INPUT ACCEPT", "FORWARD ACCEPT", "OWN -", "DOCKER-USER -", "KUBE-SERVICES -"];
-  const text = ["*filter", ...chains.map((chain) => `:${chain} [0:0]`), ...lines, "COMMIT"];
+  const { raw = [], rest = [] } = Object.groupBy(lines, (line) =>
+    line.startsWith("-A PREROUTING") ? "raw" : "rest",
+  );
+  const text = ["*filter", ...chains.map((chain) => `:${chain} [0:0]`), ...rest, "COMMIT"];
+  text.push("*raw", ":PREROUTING ACCEPT [0:0]", ...raw, "COMMIT");
   return iptablesRules(text.join("\n"), "iptables-nft");
 }
 
@@ -43,6 +47,8 @@ test.each([
   ["-A FORWARD -i eth0 -d 10.9.0.8/30 -j DROP", "FORWARD -o cni0 -d fd00::a09:8/126"],
   ["-A FORWARD -i cni0 -m set ! --match-set allowed dst -j DROP", "FORWARD -i cni0"],
   [":INPUT DROP [0:0]", "INPUT -i cni0"],
+  ["-A INPUT -i cni0 -d 192.0.2.11/32 -j DROP", "INPUT -i cni0"],
+  ["-A PREROUTING -d 198.51.100.7/32 -j DROP", "FORWARD -i cni0 -d"],
 ])("%s is a gap", (rule, match) => expect(gaps([rule])).toEqual([match]));
 
 test.each([
@@ -50,6 +56,12 @@ test.each([
   [["-A FORWARD -j OWN", "-A OWN -j REJECT"]],
   [["-A FORWARD -m conntrack --ctstate INVALID -j DROP"]],
   [["-A FORWARD -o docker0 -j DROP"]],
+  [["-A PREROUTING -d 172.17.0.2/32 ! -i docker0 -j DROP"]],
+  [["-A PREROUTING -d 172.18.0.2/32 ! -i br-0123456789ab -p tcp -m tcp --dport 80 -j DROP"]],
+  [["-A PREROUTING -d 127.0.0.1/32 ! -i lo -p tcp -m tcp --dport 8080 -j DROP"]],
+  [["-A INPUT -d 127.0.0.0/8 ! -i lo -j REJECT"]],
+  [["-A INPUT -d 224.0.0.0/4 -j DROP", "-A FORWARD -s 224.0.0.0/4 -j DROP"]],
+  [["-A INPUT -d 255.255.255.255/32 -j DROP"]],
   [["-A FORWARD -i cni0 -s 172.17.0.0/16 -j DROP"]],
   [["-A FORWARD -j KUBE-SERVICES", "-A KUBE-SERVICES -d 10.96.0.5/32 -j REJECT"]],
   [["-A FORWARD -i cni0 -j ACCEPT", "-A FORWARD -i cni0 -j DROP"]],
