@@ -129,15 +129,22 @@ const list = <Item extends z.core.SomeType>(item: Item) =>
  */
 const OLD_RELEASE_GUARD =
   "addresses have moved to other nodes: move them home with cocoon-net 0.2.0 before you go back";
+/** Releases up to 0.3.0 ignore `ipv6DropInbound`, and would accept every connection from outside. They refuse this entry too. */
+const INBOUND_GUARD =
+  "0.3.0 lacks ipv6-drop-inbound and would open every VM over IPv6: add your own ip6tables rule, then delete this entry";
 const withoutGuard = (entries: string[]): string[] =>
-  entries.filter((entry) => entry !== OLD_RELEASE_GUARD);
+  entries.filter((entry) => entry !== OLD_RELEASE_GUARD && entry !== INBOUND_GUARD);
 
-function guardedAway({ subnet: first, ips, blocks, away }: PoolFile): readonly string[] {
+const dropsInbound = (pool: PoolFile): boolean =>
+  pool.ipv6DropInbound === true && pool.ipv6Prefix !== undefined && pool.manageIptables !== false;
+
+function guardedAway(pool: PoolFile): readonly string[] {
+  const { subnet: first, ips, blocks, away } = pool;
   const unlisted = [{ subnet: first, ips }, ...blocks].flatMap((block) =>
     block.ips === undefined ? (parsePrefix(block.subnet) ?? []) : [],
   );
   const isIgnored = away.some((ip) => unlisted.some((block) => containsIp(block, ip)));
-  return isIgnored ? [...away, OLD_RELEASE_GUARD] : away;
+  return [...away, ...(isIgnored ? [OLD_RELEASE_GUARD] : []), ...(dropsInbound(pool) ? [INBOUND_GUARD] : [])];
 }
 
 const schema = z.object({
