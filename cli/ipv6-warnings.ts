@@ -1,7 +1,8 @@
-// The warnings of the commands that add an IPv6 prefix.
+// The checks and warnings of the commands that add an IPv6 prefix.
 
 import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
 import { isPrivate } from "#core/address/twin.ts";
+import { toBrokerError } from "#core/errors.ts";
 import type { Config } from "#config/load.ts";
 import { type PoolFile, readPoolFile } from "#state/pool-file.ts";
 import type { Context } from "./context.ts";
@@ -9,10 +10,28 @@ import type { Context } from "./context.ts";
 export const warningsOfPrefix = async (
   pool: PoolFile,
   config: Config,
+  setUp?: "init",
 ): Promise<readonly string[]> =>
   pool.ipv6Prefix === undefined
     ? []
-    : (await import("#broker/offline/ipv6-warnings.ts")).ipv6Warnings(pool, config);
+    : (await import("#broker/offline/ipv6-warnings.ts")).ipv6Warnings(pool, config, setUp);
+
+/** Throws `invalid-config` if another host answers for the node's twins. Other nodes of a cluster may do so rightly, so there the broker asks. */
+export async function checkNewPrefix(
+  { terminal }: Context,
+  config: Config,
+  pool: PoolFile,
+  before: PoolFile | undefined,
+): Promise<void> {
+  const isNew = pool.ipv6Prefix !== undefined && pool.ipv6Prefix !== before?.ipv6Prefix;
+  if (!isNew || config.store !== undefined) return;
+  const { refuseUsedPrefix } = await import("#broker/offline/ipv6-duplicates.ts");
+  await refuseUsedPrefix(pool).catch((thrown: unknown) => {
+    const { code, message } = toBrokerError(thrown);
+    if (code === "invalid-config") throw thrown;
+    terminal.err(`warning: cannot ask whether other hosts use ${pool.ipv6Prefix}: ${message}\n`);
+  });
+}
 
 /** Only a node can read its own firewall, so this names the gaps of the machine that runs the command. */
 export async function warnOfClusterPrefix(

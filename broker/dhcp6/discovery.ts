@@ -1,14 +1,16 @@
-// Neighbour Discovery (RFC 4861): reads solicitations, and writes the advertisements that answer them.
+// Neighbour Discovery (RFC 4861): reads and writes solicitations and advertisements.
 
 import { type Ip, ip, macFromBytes, macToBytes } from "#core/address/address.ts";
 import { type Prefix, prefixAddress, prefixSize } from "#core/address/prefix.ts";
 import {
+  ETHERNET_HEADER,
   ICMPV6,
   LINK_HOP_LIMIT,
   type Packet,
   type Station,
   addressBytes,
   readAddress,
+  readPacket,
   uint16,
   uint32,
   writeFrame,
@@ -37,6 +39,8 @@ const ALL_NODES: Station = {
   mac: macFromBytes(Uint8Array.of(0x33, 0x33, 0, 0, 0, 1)),
   ip: ip("ff02::1"),
 };
+/** The 13 bytes that every solicited-node group begins with. */
+const SOLICITED_NODES = addressBytes(ip("ff02::1:ff00:0")).subarray(0, 13);
 
 export type Solicitation =
   | { readonly type: "router-solicitation" }
@@ -57,6 +61,29 @@ export function readSolicitation({ hopLimit, payload }: Packet): Solicitation | 
   if (payload[0] === type.neighbourSolicitation && endsWithOptions(payload, 24))
     return { type: "neighbour-solicitation", target: readAddress(payload, 8) };
   return undefined;
+}
+
+/** Goes to the target's solicited-node group (RFC 4291 2.7.1). */
+export function neighbourSolicitation(from: Station, target: Ip): Buffer {
+  const bytes = addressBytes(target);
+  const group = Buffer.concat([SOLICITED_NODES, bytes.subarray(SOLICITED_NODES.length)]);
+  const mac = macFromBytes(Uint8Array.of(0x33, 0x33, ...group.subarray(-4)));
+  const message = Buffer.concat([
+    Buffer.of(type.neighbourSolicitation, 0, 0, 0, 0, 0, 0, 0),
+    bytes,
+    optionOf(option.sourceMac, macToBytes(from.mac)),
+  ]);
+  return writeFrame(from, { mac, ip: readAddress(group, 0) }, ICMPV6, message);
+}
+
+/** The target of a neighbour advertisement, and the MAC that sent the frame. Undefined for any other frame. */
+export function readAdvertisedStation(frame: Buffer): Station | undefined {
+  const packet = readPacket(frame.subarray(ETHERNET_HEADER));
+  if (packet?.protocol !== ICMPV6 || packet.hopLimit !== LINK_HOP_LIMIT) return undefined;
+  const { payload } = packet;
+  return payload[0] === type.neighbourAdvertisement && endsWithOptions(payload, 24)
+    ? { mac: macFromBytes(frame.subarray(6)), ip: readAddress(payload, 8) }
+    : undefined;
 }
 
 /** The frame for all nodes on one port. It names the router's MAC, which corrects the cache of a migrated VM. */

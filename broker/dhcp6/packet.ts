@@ -10,7 +10,7 @@ export const UDP = 17;
 /** Proves that no router has forwarded the packet (RFC 4861 3.1). */
 export const LINK_HOP_LIMIT = 255;
 export const ADDRESS_BYTES = 16;
-const ETHERNET_HEADER = 14;
+export const ETHERNET_HEADER = 14;
 export const HEADER = 40;
 const CHECKSUM_AT = { [ICMPV6]: 2, [TCP]: 16, [UDP]: 6 };
 

@@ -23,7 +23,13 @@ export interface UplinkProxyOptions {
   readonly health: Pick<Health, "warn" | "clear">;
 }
 
-export function keepUplinkProxy(options: UplinkProxyOptions): Keeper & { leasesChanged(): void } {
+export interface UplinkProxy extends Keeper {
+  leasesChanged(): void;
+  /** The addresses that have an entry, in the order of `addresses`. */
+  readonly proxied: () => Iterable<Ip>;
+}
+
+export function keepUplinkProxy(options: UplinkProxyOptions): UplinkProxy {
   const { health } = options;
   /** Undefined: an earlier broker may have left entries. */
   let standing: ReadonlySet<Ip> | undefined;
@@ -45,5 +51,5 @@ export function keepUplinkProxy(options: UplinkProxyOptions): Keeper & { leasesC
     trouble: ({ message: why }) => health.warn(LABEL, problemOf(LABEL, { why })),
     recovered: () => health.clear(LABEL),
   });
-  return { ...keeper, leasesChanged: () => link && keeper.touch() };
+  return { ...keeper, leasesChanged: () => link && keeper.touch(), proxied: () => standing ?? [] };
 }

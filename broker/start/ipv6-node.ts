@@ -1,6 +1,5 @@
 // Wires the tasks of a node that has or had an IPv6 prefix.
 
-import type { Ip } from "#core/address/address.ts";
 import { containsIp } from "#core/address/prefix.ts";
 import { twinOf } from "#core/address/twin.ts";
 import { SECOND } from "#core/time.ts";
@@ -9,23 +8,23 @@ import { overrideAdvertisement } from "#broker/dhcp6/discovery.ts";
 import { ETHERTYPE_IPV6 } from "#broker/dhcp6/packet.ts";
 import { gapNodeOf } from "#broker/ipv6/check-host.ts";
 import { watchHost } from "#broker/ipv6/host-watch.ts";
+import { markerOf, otherHolders } from "#broker/ipv6/link-probe.ts";
 import { OutdatedPods } from "#broker/ipv6/outdated-pods.ts";
+import { addressesAt } from "#broker/ipv6/pod-addresses.ts";
 import { followPrefixChanges } from "#broker/ipv6/prefix-changes.ts";
-import { keepUplinkProxy } from "#broker/ipv6/uplink-proxy.ts";
-import { addressesIn } from "#broker/linux/evidence/address-question.ts";
-import { namespaceId } from "#broker/linux/evidence/namespace-id.ts";
+import { watchDuplicates } from "#broker/ipv6/uplink-duplicates.ts";
+import { type UplinkProxy, keepUplinkProxy } from "#broker/ipv6/uplink-proxy.ts";
 import { socketCalls } from "#broker/linux/libc.ts";
 import { countRuleChanges } from "#broker/linux/node-ports.ts";
 import { linkAddress, openFrameSocket } from "#broker/linux/packets/dhcp-libc.ts";
 import { proxyKeeper } from "#broker/linux/proxy-neighbours.ts";
 import { onLinkUplink } from "#broker/node/ipv6-host.ts";
+import type { NodeLink } from "#broker/node/machine.ts";
 import { blocksOf } from "#broker/setup/node-pool.ts";
 import { runTasks } from "#broker/task.ts";
 import { type SharedWithIpv4, serveIpv6 } from "./ipv6-vms.ts";
 import type { Network } from "./network.ts";
 import type { Host } from "./open.ts";
-
-const ADDRESS_LIMITS = { bytes: 65_536, time: SECOND };
 
 type SendFrame = (link: number, frame: Buffer) => boolean;
 
@@ -70,6 +69,15 @@ export async function runIpv6(
     log: (line) => host.telemetry.log.warn(line),
   });
   const proxy = uplinkProxy(host, network, send);
+  const duplicates = watchDuplicates({
+    addresses: proxy.proxied,
+    async otherHolders(ips) {
+      const [link, prefix] = [await findUplink(host, network), ipv6PrefixOf(served.recorded)];
+      return link && prefix ? otherHolders(link, prefix, ips) : new Map();
+    },
+    health,
+    log: (line) => host.telemetry.log.warn(line),
+  });
   const keepers = [changes, gaps, proxy];
   found(pods);
   served.onChange(() => keepers.forEach((keeper) => keeper.touch()));
@@ -78,38 +86,28 @@ export async function runIpv6(
     name: "IPv6 for VMs",
     run: (until: AbortSignal) => serveIpv6(host, { ...shared, send, changes }, until),
   };
-  await runTasks([vms, ...keepers], signal);
+  await runTasks([vms, duplicates, ...keepers], signal);
   socketCalls.close(socket);
   socket = undefined;
 }
 
-async function addressesAt(netns: string): Promise<ReadonlySet<Ip> | undefined> {
-  const id = (await namespaceId(netns)) ?? -1;
-  const answer = id < 0 ? undefined : addressesIn(id, ADDRESS_LIMITS);
-  return answer?.whole === true ? answer.ips : undefined;
+async function findUplink({ served }: Host, { ports, poolFile }: Network): Promise<NodeLink | undefined> {
+  const { platform } = served.recorded;
+  const ipv6Prefix = ipv6PrefixOf(served.recorded);
+  const node = { platform, primaryNic: poolFile.primaryNIC, ipv6Prefix };
+  return ipv6Prefix && onLinkUplink(node, await ports.links.observe());
 }
 
-function uplinkProxy(
-  { served, services, netlink, health, config }: Host,
-  { ports, poolFile }: Network,
-  send: SendFrame,
-): ReturnType<typeof keepUplinkProxy> {
+function uplinkProxy(host: Host, network: Network, send: SendFrame): UplinkProxy {
+  const { served, services, netlink, health, config } = host;
   return keepUplinkProxy({
-    async uplink() {
-      const { platform } = served.recorded;
-      const node = {
-        platform,
-        primaryNic: poolFile.primaryNIC,
-        ipv6Prefix: ipv6PrefixOf(served.recorded),
-      };
-      return node.ipv6Prefix && onLinkUplink(node, await ports.links.observe());
-    },
+    uplink: () => findUplink(host, network),
     addresses() {
       const [prefix, blocks] = [ipv6PrefixOf(served.recorded), blocksOf(served.recorded)];
       const leased = [...services.ledger.leases()]
         .filter(({ ip, routed }) => routed && blocks.some(({ subnet }) => containsIp(subnet, ip)))
         .map(({ ip }) => ip);
-      return prefix === undefined ? [] : leased.map((ip) => twinOf(prefix, ip));
+      return prefix === undefined ? [] : [markerOf(prefix, blocks[0].subnet), ...leased.map((ip) => twinOf(prefix, ip))];
     },
     proxy: proxyKeeper(netlink, 6),
     announce({ index, mac }, ip) {

@@ -18,7 +18,7 @@ import { LOSING, YES, requireConsent } from "#cli/consent.ts";
 import type { Context } from "#cli/context.ts";
 import { differencesInWords } from "#cli/cloud-text.ts";
 import { EXIT_PROBLEMS } from "#cli/exit-codes.ts";
-import { warningsOfPrefix } from "#cli/ipv6-warnings.ts";
+import { checkNewPrefix, warningsOfPrefix } from "#cli/ipv6-warnings.ts";
 import { planNetworks, writeGuestNetwork } from "#cli/node-networks.ts";
 import { rfc3339 } from "#cli/time-text.ts";
 import { planInCluster, withoutMoved, writePool } from "#cli/new-pool.ts";
@@ -82,6 +82,7 @@ export function adoptCommand(context: Context): Command {
           leaveOut: withoutMoved,
         })
       : planWith(config.subnet);
+    await checkNewPrefix(context, config, plan.pool, existing);
     const steps = [poolStep(config, plan, existing)];
     const changes = poolChanges(existing, plan.pool);
     const warnings = [

@@ -25,3 +25,10 @@ export function freePart(ip: Ip): Prefix {
   const part = (index: bigint): Prefix => ({ family: 6, base: base + (index << 48n), length: 80 });
   return part(containsIp(part(1n), ip) ? 2n : 1n);
 }
+
+/** The /80 that follows the address's own, so that each further node on a link is led to another one. */
+export function partAfter(ip: Ip): Prefix {
+  const { base } = prefixOf(ip, LINK_LENGTH);
+  const index = (prefixOf(ip, 80).base - base) >> 48n;
+  return { family: 6, base: base + (((index % 0xfffen) + 1n) << 48n), length: 80 };
+}

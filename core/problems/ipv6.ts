@@ -92,6 +92,12 @@ export const IPV6_PROBLEMS = {
     what: "Outside hosts may not reach VMs and pods over IPv6",
     advice: "remove that cause; the broker tries again by itself",
   },
+  "ipv6 duplicates": {
+    severity: "problem",
+    what: "Another host on the uplink's network uses this node's IPv6 addresses",
+    why: "{holders}",
+    advice: "give this node or that host another part of the network",
+  },
   "ipv6 old prefix": {
     what: "IPv6 connections from addresses of an earlier prefix hang",
     advice: "recreate the pods; VMs get their new address within ten minutes",

@@ -73,3 +73,19 @@ test("again it keeps what is not named, and asks before the pool loses addresses
   expect(JSON.parse(await readFile(path, "utf8"))).toEqual(recorded);
   expect(fake.log.mutating).toEqual([]);
 });
+
+test("the plan names what an IPv6 prefix opens, with init's own remedy", async () => {
+  const { fake, places } = await startCloud();
+  await using _cloud = fake;
+  const plan = async (...flags: string[]) => {
+    const where = ["--platform", "gke", "--subnet", "172.20.100.0/24", "--state-dir", "/nowhere"];
+    const prefix = ["--ipv6-prefix", "2001:db8:1::1:0/112"];
+    return (await runCommand(["init", "--dry-run", ...where, ...prefix, ...flags], places)).out;
+  };
+  expect(await plan()).toMatch(
+    /^warning: Outside hosts can connect .*\n +next: cocoon-net init --ipv6-drop-inbound$/m,
+  );
+  const closed = await plan("--ipv6-drop-inbound", "--drop-cidr", "0.0.0.0/0");
+  expect(closed).not.toContain("Outside hosts");
+  expect(closed).toContain("next: cocoon-net init --drop-cidr 0.0.0.0/0,::/0");
+});

@@ -28,6 +28,8 @@ const ETHERTYPE = 12;
 const ETHERTYPE_ARP = 0x0806;
 const ARP_OPERATION = 20;
 const ARP_REPLY = 2;
+const [IPV6_NEXT_HEADER, IPV6_HEADER] = [6, 40];
+const [ICMPV6, NEIGHBOUR_ADVERTISEMENT] = [58, 136];
 const GIADDR = 24;
 const CHADDR = 28;
 /**
@@ -97,6 +99,14 @@ export const arpRepliesFilter = (): Uint8Array =>
 
 export const arpFilter = (): Uint8Array =>
   assemble([...only(LOAD_HALF, ETHERTYPE, ETHERTYPE_ARP), ...VERDICTS]);
+
+/** For the same kind of socket, bound to IPv6. */
+export const neighbourAdvertisementsFilter = (): Uint8Array =>
+  assemble([
+    ...only(LOAD_BYTE, ETHERNET_HEADER + IPV6_NEXT_HEADER, ICMPV6),
+    ...only(LOAD_BYTE, ETHERNET_HEADER + IPV6_HEADER, NEIGHBOUR_ADVERTISEMENT),
+    ...VERDICTS,
+  ]);
 
 /** For the same kind of socket: whole UDP datagrams of IPv4 from port 67 to port 68. */
 export const serverRepliesFilter = (): Uint8Array =>
