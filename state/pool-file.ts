@@ -144,7 +144,11 @@ function guardedAway(pool: PoolFile): readonly string[] {
     block.ips === undefined ? (parsePrefix(block.subnet) ?? []) : [],
   );
   const isIgnored = away.some((ip) => unlisted.some((block) => containsIp(block, ip)));
-  return [...away, ...(isIgnored ? [OLD_RELEASE_GUARD] : []), ...(dropsInbound(pool) ? [INBOUND_GUARD] : [])];
+  return [
+    ...away,
+    ...(isIgnored ? [OLD_RELEASE_GUARD] : []),
+    ...(dropsInbound(pool) ? [INBOUND_GUARD] : []),
+  ];
 }
 
 const schema = z.object({

@@ -2,7 +2,13 @@
 // Each drop rule yields one sample packet. A rule is IPv4-only if the same packet passes in IPv6. No packet is sent.
 
 import { type Ip, ip as toIp, ipFromNumber } from "#core/address/address.ts";
-import { type Prefix, containsPrefix, formatPrefix, prefixLast, prefixOf } from "#core/address/prefix.ts";
+import {
+  type Prefix,
+  containsPrefix,
+  formatPrefix,
+  prefixLast,
+  prefixOf,
+} from "#core/address/prefix.ts";
 import { twinOf, twinPrefix } from "#core/address/twin.ts";
 import {
   type Chain,
@@ -33,7 +39,11 @@ const PROGRAM_TABLE = / (cocoon-net|kube|calico|cilium|docker|libvirt|netavark)/
 /** Docker 28 guards each container in the raw table, outside its own chains. The rule excepts the container's bridge. */
 const DOCKER_BRIDGE = /^(docker0|docker_gwbridge|br-[0-9a-f]{12})$/;
 /** This network, loopback, multicast and broadcast. No connection of a guest has such an end. */
-const NO_HOSTS = [prefixOf(toIp("0.0.0.0"), 8), prefixOf(toIp("127.0.0.0"), 8), prefixOf(toIp("224.0.0.0"), 3)];
+const NO_HOSTS = [
+  prefixOf(toIp("0.0.0.0"), 8),
+  prefixOf(toIp("127.0.0.0"), 8),
+  prefixOf(toIp("224.0.0.0"), 3),
+];
 
 export interface GuestNetwork {
   readonly bridge: string;
@@ -177,7 +187,9 @@ const isOwn = ({ subnets }: GuestNetwork, range: Prefix): boolean =>
 
 const isOfDocker = ({ hook, conditions }: DropRule): boolean =>
   hook === "prerouting" &&
-  conditions.some((one) => one?.field === "in" && one.negated && DOCKER_BRIDGE.test(one.values[0] ?? ""));
+  conditions.some(
+    (one) => one?.field === "in" && one.negated && DOCKER_BRIDGE.test(one.values[0] ?? ""),
+  );
 
 const peerField = (direction: Direction): Field => (direction === "in" ? "source" : "destination");
 

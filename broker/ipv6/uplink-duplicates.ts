@@ -22,7 +22,12 @@ export interface DuplicateOptions {
 }
 
 /** A free twin is asked for once, because a host that takes it later fails its own duplicate check. A node makes none, so the marker is asked for each minute. */
-export function watchDuplicates({ addresses, otherHolders, health, log }: DuplicateOptions): Keeper {
+export function watchDuplicates({
+  addresses,
+  otherHolders,
+  health,
+  log,
+}: DuplicateOptions): Keeper {
   const free = new Set<Ip>();
   let [marker, markerDue]: [Ip | undefined, number] = [undefined, 0];
   let answered: ReadonlyMap<Ip, Mac> = new Map();

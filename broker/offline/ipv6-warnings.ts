@@ -11,7 +11,11 @@ import type { PoolFile } from "#state/pool-file.ts";
  * `pool` is the file as the command writes it. Before the first init it does not show its maker yet, so `setUp` names it.
  * Never rejects: a dry run may lack the right to read the firewall.
  */
-export async function ipv6Warnings(pool: PoolFile, config: Config, setUp?: "init"): Promise<readonly string[]> {
+export async function ipv6Warnings(
+  pool: PoolFile,
+  config: Config,
+  setUp?: "init",
+): Promise<readonly string[]> {
   try {
     const { allowMetadata, metadataAddress } = await chooseGuestChecks(config);
     // The broker will not have this command's flags.
@@ -19,7 +23,8 @@ export async function ipv6Warnings(pool: PoolFile, config: Config, setUp?: "init
     const dropCidr = sources.dropCidr === "flag" ? "default" : sources.dropCidr;
     const later = { ...config, allowMetadata, metadataAddress, sources: { ...sources, dropCidr } };
     const node = gapNodeOf(withSettings(pool, later), later);
-    const { gaps = [], discovery = [] } = node === undefined ? {} : await checkHost({ ...node, setUp: setUp ?? node.setUp });
+    const { gaps = [], discovery = [] } =
+      node === undefined ? {} : await checkHost({ ...node, setUp: setUp ?? node.setUp });
     return [discovery, gaps]
       .flat()
       .map(({ what, why, next }) => `${what}: ${why}\n  next: ${next}`);

@@ -4,7 +4,7 @@ import type { ApiClient } from "#api/client.ts";
 import type { HistoryQuery } from "#api/history.ts";
 import type { ReservationAnswer } from "#api/reservations.ts";
 import type { Ip } from "#core/address/address.ts";
-import { leaseAddress } from "#core/address/twin.ts";
+import { type Twins, leaseAddress } from "#core/address/twin.ts";
 import { poolFrom } from "#core/holdings/holdings.ts";
 import { verdictOn } from "#core/holdings/verdict.ts";
 import { Ledger } from "#core/ledger/ledger.ts";
@@ -16,6 +16,7 @@ import { holderView } from "#broker/api/reservation-handlers.ts";
 import { type PortOf, addressView, leaseViews, withTwin } from "#broker/api/views.ts";
 import { holdingOf, presentHoldings } from "#broker/history/holdings.ts";
 import { readHistory } from "#broker/history/read-history.ts";
+import { OutdatedPods } from "#broker/ipv6/outdated-pods.ts";
 import { readServedPool } from "#broker/setup/node-pool.ts";
 import { readServedLedger } from "#broker/stores/ledger-reading.ts";
 
@@ -33,9 +34,10 @@ export async function readStoredNode(
   if (condition === "missing") return undefined;
   if (condition === "damaged") warn(`the ledger is damaged, so leases may be missing: ${detail}`);
   const file = await readServedPool(config.poolFile);
-  const [holdings, twins] = [holdingsOf(file), twinsOf(withSettings(file, config))];
+  const holdings = holdingsOf(file);
   const ledger = new Ledger((ip) => verdictOn({}, { ip, holdings }));
   ledger.fill(records);
+  const twins = await twinsInUse(twinsOf(withSettings(file, config)), ledger);
   const leased = [...ledger.leases()].filter(({ state }) => state === "leased").map(({ ip }) => ip);
   const pool = poolFrom(holdings, leased);
   return {
@@ -55,6 +57,15 @@ export async function readStoredNode(
       );
     },
   };
+}
+
+/** As in the broker, a pod that started under another prefix has no twin. */
+async function twinsInUse(twins: Twins | undefined, ledger: Ledger): Promise<Twins | undefined> {
+  if (twins === undefined) return undefined;
+  const { addressesAt } = await import("#broker/ipv6/pod-addresses.ts");
+  const lacking = new OutdatedPods(ledger, addressesAt);
+  await lacking.read(twins.prefix, []);
+  return { ...twins, lacking };
 }
 
 /** The ledger has no ports. The events about the subject name the port on which each MAC got its lease. */

@@ -91,7 +91,10 @@ export async function runIpv6(
   socket = undefined;
 }
 
-async function findUplink({ served }: Host, { ports, poolFile }: Network): Promise<NodeLink | undefined> {
+async function findUplink(
+  { served }: Host,
+  { ports, poolFile }: Network,
+): Promise<NodeLink | undefined> {
   const { platform } = served.recorded;
   const ipv6Prefix = ipv6PrefixOf(served.recorded);
   const node = { platform, primaryNic: poolFile.primaryNIC, ipv6Prefix };
@@ -107,7 +110,9 @@ function uplinkProxy(host: Host, network: Network, send: SendFrame): UplinkProxy
       const leased = [...services.ledger.leases()]
         .filter(({ ip, routed }) => routed && blocks.some(({ subnet }) => containsIp(subnet, ip)))
         .map(({ ip }) => ip);
-      return prefix === undefined ? [] : [markerOf(prefix, blocks[0].subnet), ...leased.map((ip) => twinOf(prefix, ip))];
+      return prefix === undefined
+        ? []
+        : [markerOf(prefix, blocks[0].subnet), ...leased.map((ip) => twinOf(prefix, ip))];
     },
     proxy: proxyKeeper(netlink, 6),
     announce({ index, mac }, ip) {

@@ -57,7 +57,10 @@ export function initCommand(context: Context): Command {
       {
         progress: (text, work) => context.terminal.progress(text, work),
         async planned(plan, { before, after }) {
-          const warnings = [...networks.warnings, ...(await warningsOfPrefix(after, config, "init"))];
+          const warnings = [
+            ...networks.warnings,
+            ...(await warningsOfPrefix(after, config, "init")),
+          ];
           const whole = planOf(plan, config, { ...networks, warnings }, poolChanges(before, after));
           shown = whole;
           if (!forPrograms) context.terminal.out(planInWords({ dryRun, ...whole }));

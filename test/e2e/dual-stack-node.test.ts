@@ -8,6 +8,8 @@ import { openNodePod } from "#test/kit/node-pod.ts";
 import { NODE_IP, joinUplink, layOutNode } from "#test/kit/node.ts";
 import { callPlugin } from "#test/kit/plugin-call.ts";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
+import { callBridge, reaches } from "./ipv6-pods.ts";
+import { connect } from "./ipv6-uplink.ts";
 
 const [RANGE, RANGE6, PEER_RANGE6] = ["10.88.1.0/24", "fd00:88:0:1::/64", "fd00:88:0:2::/64"];
 
@@ -29,6 +31,7 @@ async function machine() {
   const peer = nodeOf("peer", ["10.88.2.0/24", PEER_RANGE6], "192.0.2.12", "2001:db8::12");
   let pods = 0;
   return {
+    node,
     state: node.paths.state,
     register: (...ranges: string[]) =>
       pod.setNodes([nodeOf("own", ranges, "2001:db8::11", NODE_IP), peer]),
@@ -64,6 +67,29 @@ test("a new node's first pod has both addresses, and the node follows a changed 
   await register(RANGE, "fec0::/64");
   await expect.poll(status).toContain("podCIDR fec0::/64 is neither private");
   expect(await add()).toHaveLength(1);
+});
+
+test("after a changed IPv6 podCIDR, an old pod's connections fail at once, and status names it", async () => {
+  const { register, start, status, ip, node } = await machine();
+  await using net = await namespaces("old", "fresh");
+  const wait = { timeout: 60_000 };
+  await register(RANGE, RANGE6);
+  await start();
+  await expect.poll(status, wait).toContain(`IPv6 prefix ${RANGE6}`);
+  // Unlike the DaemonSet, the stand-in for its pod does not see the host's /run/netns.
+  await using sandbox = net.old.spawn(["sh", "-c", "echo $$; exec sleep 300"]);
+  await expect.poll(() => sandbox.stdout(), wait).toContain("\n");
+  await callBridge(node, "ADD", { ...net.old, path: `/proc/${sandbox.stdout().trim()}/ns/net` });
+  await reaches(net.old, "2001:db8::11");
+
+  await register(RANGE, "fd00:88:0:3::/64");
+  await expect.poll(() => ip("address show cni0"), wait).toContain("fd00:88:0:3::a58:101");
+  await expect.poll(status, wait).toContain("(10.88.1.2) started with a prefix that the node no");
+  await net.old.exec("ip -6 neighbour flush dev eth0".split(" "));
+  // No host has this address, so only the broker can refuse.
+  expect(await connect({ namespace: net.old }, "2001:db8:f::9", 30)).toBe("refused");
+  await callBridge(node, "ADD", net.fresh);
+  await reaches(net.fresh, "2001:db8::11");
 });
 
 test("an upgraded node reports the unused range, and takes it with the setting", async () => {

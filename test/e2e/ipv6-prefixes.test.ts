@@ -114,8 +114,14 @@ test("after a change of the setting, connections from old addresses fail at once
   const listed = Object.fromEntries((await node.leases()).map(({ ip, ipv6 }) => [ip, ipv6]));
   expect(listed).toMatchObject({ "10.94.0.2": undefined, "10.94.0.3": undefined });
   expect(Object.values(listed).filter(Boolean)).toHaveLength(2);
+  await node.broker.stop();
+  const stored: { ip: string; ipv6?: string }[] = JSON.parse(
+    (await node.tryCocoonNet("leases", "-o", "json")).stdout,
+  );
+  expect(Object.fromEntries(stored.map(({ ip, ipv6 }) => [ip, ipv6]))).toEqual(listed);
 
-  await restartWith("{}");
+  await writeFile(config, "{}");
+  await node.broker.start();
   await shown(vm, "ip -6 route show default").toBe("");
   await expect.poll(() => connect({ namespace: net.fresh }, FAR), WAIT).toBe("refused");
   await callBridge(node, "DEL", net.old, result);
