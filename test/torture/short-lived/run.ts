@@ -46,7 +46,7 @@ export class ShortLivedVms implements AsyncDisposable {
   async churn(total: number, running = 40): Promise<void> {
     while (this.started < total) {
       await this.#deleteDownTo(running);
-      await this.#startBatch(Math.min(BATCH, total - this.started));
+      await this.#startBatch(Math.min(BATCH, Math.ceil(total) - this.started));
     }
   }
 
