@@ -31,21 +31,17 @@ test(
     console.table(samples);
     console.log(vms.counts);
     expect(warningsOf(node)).toEqual([]);
-    // The set of blocked holders is full after the first three samples. Memory swings with the garbage collector.
+    // The set of blocked holders is full after the first three samples.
     const [early, late] = [samples.slice(2, 4), samples.slice(-2)];
-    for (const key of [
-      "memoryKib",
-      "descriptors",
-      "stateKib",
-      "records",
-      "ruleset",
-      "routes",
-    ] as const)
+    for (const key of ["liveKib", "descriptors", "records", "ruleset", "routes"] as const)
       expect(Math.min(...late.map((one) => one[key])), key).toBeLessThanOrEqual(
         1.1 * Math.max(...early.map((one) => one[key])),
       );
-    expect(Math.max(...samples.map(({ historyKib }) => historyKib))).toBeLessThanOrEqual(
-      HISTORY_MIB * 1_024,
-    );
+    for (const { memoryKib, stateKib, historyKib } of samples) {
+      // Resident memory swings with the garbage collector, and the journal grows until it is merged.
+      expect(memoryKib).toBeLessThan(160 * 1_024);
+      expect(stateKib).toBeLessThan(20 * 1_024);
+      expect(historyKib).toBeLessThanOrEqual(HISTORY_MIB * 1_024);
+    }
   },
 );

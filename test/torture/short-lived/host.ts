@@ -3,19 +3,29 @@
 import { randomUUID } from "node:crypto";
 import { readFile, readdir, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { COCOON_NET } from "#test/kit/broker-process.ts";
+import { DIST } from "#test/kit/broker-process.ts";
 import { type ServingNode, startNode } from "#test/kit/serving-node.ts";
+import { waitFor } from "#test/kit/wait-for.ts";
 
 const BOOT = `id=$COCOON_NET_STATE_DIR/../boot_id
 [ ! -e "$id" ] || mount --bind "$id" /proc/sys/kernel/random/boot_id
 exec "$@"`;
+/** As the launcher starts the broker. The launcher itself takes no options for Node. */
+const BROKER = [
+  process.execPath,
+  "--min-semi-space-size=1",
+  "--max-semi-space-size=4",
+  `--import=${join(import.meta.dirname, "report-heap.ts")}`,
+  join(DIST, "cocoon-net.mjs"),
+  "daemon",
+];
 /** The default limit of 64 MiB is more than any run reaches. */
 export const HISTORY_MIB = 2;
 
 export const startHost = (): Promise<ServingNode> =>
   startNode({
     adopt: ["--manage-iptables"],
-    command: ["sh", "-ec", BOOT, "sh", COCOON_NET, "daemon"],
+    command: ["sh", "-ec", BOOT, "sh", ...BROKER],
     daemon: ["--history-mib", String(HISTORY_MIB)],
   });
 
@@ -24,6 +34,13 @@ export async function reboot(node: ServingNode): Promise<void> {
   await node.namespace.exec(["sh", "-ec", `ip link del ${node.bridge}; nft flush ruleset`]);
   await writeFile(join(node.folder, "boot_id"), `${randomUUID()}\n`);
   await node.broker.start();
+}
+
+async function liveKibOf({ broker }: ServingNode): Promise<number> {
+  const reports = () => [...broker.logs().matchAll(/^live KiB: (\d+)\n/gm)];
+  const { length } = reports();
+  process.kill(broker.pid(), "SIGUSR2");
+  return Number(await waitFor(() => reports()[length]?.[1], { what: "the broker's heap size" }));
 }
 
 export async function usageOf(node: ServingNode) {
@@ -39,6 +56,7 @@ export async function usageOf(node: ServingNode) {
     (await node.namespace.exec(command)).split(/[\n,]/).length;
   return {
     memoryKib: Number(/RssAnon:\s+(\d+)/.exec(status)?.[1]),
+    liveKib: await liveKibOf(node),
     descriptors: (await readdir(`${process}/fd`)).length,
     historyKib: Math.round(bytes.history / 1_024),
     stateKib: Math.round(bytes.other / 1_024),
