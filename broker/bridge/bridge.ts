@@ -62,6 +62,7 @@ export class Bridge {
     this.options = options;
     this.links = new BridgeLinks({ ...options, bridge: options.name, table: this.table });
     this.attached = new AttachedPorts(this.table, options.boot);
+    this.links.watch((index) => this.attached.setLink(index));
     this.charges = new PortCharges(options);
     this.veths = new Veths(options.namespaces);
     this.additional = new AdditionalMacs(options.macFile);

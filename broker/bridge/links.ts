@@ -67,7 +67,12 @@ export class BridgeLinks {
 
   /** Applies the kernel's notifications. */
   catchUp(): void {
-    const changed = this.#options.links.changes();
+    const { links, table } = this.#options;
+    const deleted: number[] = [];
+    const changed = links.changes((index) => deleted.push(index));
+    // A new link may have the index by now. It is not attached.
+    for (const index of deleted)
+      if (table.tiedMac(index) !== undefined) this.#update(index, undefined);
     if (changed === "lost") this.readAll();
     else for (const index of changed) this.refresh(index);
   }

@@ -3,7 +3,7 @@
 import type { Ip, Mac } from "#core/address/address.ts";
 import type { BlockedPair } from "#core/decide/effects.ts";
 import type { Presence } from "#core/decide/reuse.ts";
-import { type Change, concernsVmRecord, ipOfKey, putVm } from "#core/ledger/record.ts";
+import { type Change, concernsVmRecord, ipOfKey } from "#core/ledger/record.ts";
 import { type Millis, SECOND } from "#core/time.ts";
 import type { Bridge } from "#broker/bridge/bridge.ts";
 import type { FindPort } from "#broker/dhcp/server.ts";
@@ -282,7 +282,7 @@ export function createGuards(options: GuardsOptions): Guards {
       if (rules.isInCluster === true) ranBefore = ranJustBefore(kernel, now());
       markAlive();
       recallPorts(ports, kernel, answers, now());
-      for (const vm of ledger.vms.all()) bridge.attached.follow(putVm(vm), now());
+      bridge.attached.recall(ledger.vms.all(), now());
       ipv6.locals.recall();
       rules = rulesOf(options, links.bridge?.mac);
       // The flags of running VMs stay as they are until the tables are written.

@@ -12,6 +12,7 @@ import {
   type AttachedNic,
   applicantOfNic,
   decideAttachVm,
+  decideDeletedPorts,
   decideDetachVm,
 } from "#core/decide/vm-ports.ts";
 import { BrokerError } from "#core/errors.ts";
@@ -97,6 +98,8 @@ export class PortAttacher {
     const { leasing, bridge, guards, vms, seconds } = this.#options;
     const link = this.#findPort(given.port);
     await this.#refuseOtherManagers(link);
+    if (bridge.attached.isDeleted(link.index))
+      await leasing.submit("LABEL", (state) => decideDeletedPorts(state, bridge.attached.deleted()));
     const request = { ...given, port: bridge.attached.idOf(link), seconds: seconds() };
     const before = leasing.ledger.vms.get(given.name);
     const leased = new Set(before?.macs.filter((mac) => bridge.leases.of(mac).length > 0));

@@ -30,8 +30,8 @@ export interface PortLinks {
   all(): readonly PortLink[];
   /** Undefined if the link does not exist. */
   read(index: number, namespace?: number): PortLink | undefined;
-  /** Indexes of the links that changed since the last call, or `lost` if notifications were lost. */
-  changes(): ReadonlySet<number> | "lost";
+  /** Indexes of the links that changed since the last call, or `lost` if notifications were lost. `deleted` gets those that left the host. */
+  changes(deleted: (index: number) => void): ReadonlySet<number> | "lost";
   setFlags(index: number, flags: PortFlags): void;
   /** Changes a static entry of the forwarding database. */
   forward(op: "add" | "delete", index: number, mac: Mac): void;

@@ -7,7 +7,7 @@ import type { GuestLease } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
 import { type Change, putVm, vmKey } from "#core/ledger/record.ts";
 import { isServed } from "#core/ledger/static-hosts.ts";
-import type { VmPort, VmRecord } from "#core/ledger/vm-records.ts";
+import { NO_LINK, type PortId, type VmPort, type VmRecord } from "#core/ledger/vm-records.ts";
 import { policyPart } from "#core/policy/policy.ts";
 import { placeOfFamily } from "#core/space/pool.ts";
 import type { DecisionTime } from "#core/time.ts";
@@ -167,6 +167,20 @@ export function decideDetachVm(
       : putVm({ ...vm, macs, ports }),
   );
   return draft.decision(leases.map(({ ip }) => ip));
+}
+
+/** Records that the links of these ports were deleted, so that a new link with the same index is not the VM's. */
+export function decideDeletedPorts(
+  ledger: Ledger,
+  ids: readonly Omit<PortId, "name">[],
+): Decision<void> {
+  const found = ids.flatMap((id) => ledger.vms.atPort(id) ?? []);
+  const deleted = new Set(found.map(({ port }) => port));
+  const marked = (port: VmPort): VmPort => (deleted.has(port) ? { ...port, index: NO_LINK } : port);
+  const draft = new Draft(ledger);
+  for (const vm of new Set(found.map((one) => one.vm)))
+    draft.changes.push(putVm({ ...vm, ports: (vm.ports ?? []).map(marked) }));
+  return draft.decision(undefined);
 }
 
 /** Whether only `attach` has written the record, and the VM has neither a port nor a lease any more. */

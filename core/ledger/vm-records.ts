@@ -8,12 +8,15 @@ export const SHORTEST_SOURCE = 8;
 /** Of a VM's MACs, of its source prefixes, and of a floating address's VMs. */
 export const MAX_LIST = 32;
 
-/** A link of the host. Its name can return on another link, and its index in another boot. */
+/** A link of the host. Its name and its index can return on another link. */
 export interface PortId {
   readonly name: string;
   readonly index: number;
   readonly boot: number;
 }
+
+/** The index of a recorded port whose link was deleted. */
+export const NO_LINK = 0;
 
 /** The port that `attach` gave to one of the VM's interfaces. It stays recorded after its link is deleted. */
 export interface VmPort extends PortId {
@@ -35,7 +38,7 @@ export interface VmRecord {
   readonly policy?: string;
 }
 
-const portKey = ({ boot, index }: PortId): string => `${boot} ${index}`;
+const portKey = ({ boot, index }: Omit<PortId, "name">): string => `${boot} ${index}`;
 
 /** The ledger's index of VM records. Decisions ensure that a MAC or a port is in only one. */
 export class VmRecords {
@@ -55,7 +58,7 @@ export class VmRecords {
     return this.#byMac.get(mac);
   }
 
-  atPort(port: PortId): { readonly vm: VmRecord; readonly port: VmPort } | undefined {
+  atPort(port: Omit<PortId, "name">): { readonly vm: VmRecord; readonly port: VmPort } | undefined {
     return this.#byPort.get(portKey(port));
   }
 

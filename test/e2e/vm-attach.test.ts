@@ -147,6 +147,32 @@ test("a new tap with the name of a deleted one is not that VM's", async () => {
   expect(await passes(tap, first.mac, first.ip)).toBe(false);
 });
 
+// A veth that is made in a new namespace and then moved to the host has the same index each time.
+test.each(["runs", "is busy", "is down"])(
+  "a new link with the index of a deleted one is not that VM's, while the broker %s",
+  async (state) => {
+    const [port, name] = ["moved", state.replace(" ", "-")];
+    const add = () => run(node, `ip link add ${port} index 9000 type veth peer name moved-peer`);
+    await add();
+    const first = await attach(`first-${name}`, port);
+    if (state === "is busy") process.kill(node.broker.pid(), "SIGSTOP");
+    if (state === "is down") await node.broker.kill();
+    await run(node, `ip link del ${port}`);
+    await add();
+    if (state === "is busy") process.kill(node.broker.pid(), "SIGCONT");
+    if (state === "is down") await node.broker.start();
+    const second = await attach(`second-${name}`, port);
+    expect(second.ip).not.toBe(first.ip);
+    expect(await node.lease(first.ip)).toMatchObject({ vmState: "gone" });
+    await node.cocoonNet("vm", "detach", `first-${name}`);
+    expect(await run(node, `ip link show ${port}`)).toContain("master cni0");
+    await run(node, `ip link del ${port}`);
+    await add();
+    expect(await attach(`second-${name}`, port)).toEqual(second);
+    await run(node, `ip link del ${port}`);
+  },
+);
+
 test("a veth's host end is a port too", async () => {
   await using net = await namespaces("jail");
   await run(node, `ip link add jail0 type veth peer name eth0 netns ${net.jail.name}`);

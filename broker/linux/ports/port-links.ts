@@ -36,11 +36,14 @@ export function portLinks(calls: NetlinkCalls, notifications: NetlinkCalls): Por
       namespace === undefined
         ? get(index, 0)[0]
         : get(index, 0, attribute(link.targetNamespace, uint32(namespace)))[0],
-    changes() {
+    changes(deleted) {
       const changed = new Set<number>();
-      const { lost, more } = notifications.drain(READ_LIMIT, ({ body }) =>
-        changed.add(body.readInt32LE(4)),
-      );
+      const { lost, more } = notifications.drain(READ_LIMIT, ({ type, body }) => {
+        const index = body.readInt32LE(4);
+        changed.add(index);
+        // With the bridge's family, the link has only left its bridge.
+        if (type === messageType.deleteLink && body[0] !== AF_BRIDGE) deleted(index);
+      });
       return lost || more ? "lost" : changed;
     },
     setFlags(index, portFlags) {
