@@ -65,20 +65,27 @@ export function portElements(table: PortTable, port: number, role: PortRole): Se
  * serves this interface. No element names a MAC, because Cocoon changes the peer's after the ADD.
  */
 export function cniElements(
-  { name, peer }: BridgePort,
-  { leases, isVm }: CniPort,
+  link: BridgePort,
+  behind: CniPort,
   usesDhcp: boolean,
 ): SetElement[] {
-  const own = leases.filter(({ owner }) => owner.ifname === peer?.ifname);
-  const isConfined = isVm && (own.length > 0 || leases.length === 0 || usesDhcp);
+  const [{ name }, { leases }] = [link, behind];
+  const own = ownLeases(link, behind);
   const ofFamily = (set: SetName, { ip }: Lease): SetName =>
     ipFamily(ip) === 4 ? set : (twinSets.get(set) ?? set);
   return [
     ...own.map((lease) => element(ofFamily(sets.leased, lease), lease.ip)),
     ...leases.map((lease) => element(ofFamily(sets.podAddresses, lease), name, lease.ip)),
-    ...(isConfined ? [element(sets.confined, name)] : []),
+    ...(isConfined(link, behind, usesDhcp) ? [element(sets.confined, name)] : []),
   ];
 }
+
+const ownLeases = ({ peer }: BridgePort, { leases }: CniPort): CniPort["leases"] =>
+  leases.filter(({ owner }) => owner.ifname === peer?.ifname);
+
+/** Whether the port passes only the CNI addresses of its VM. */
+export const isConfined = (link: BridgePort, behind: CniPort, usesDhcp: boolean): boolean =>
+  behind.isVm && (ownLeases(link, behind).length > 0 || behind.leases.length === 0 || usesDhcp);
 
 export function readOccupant(key: string): [number, Occupant] {
   const [port, epoch, first] = key.split(" . ");

@@ -31,7 +31,7 @@ export interface BridgeHoldersOptions extends Pick<
   "wire" | "file" | "gatewayOf" | "trouble"
 > {
   readonly leasing: Leasing;
-  readonly ports: Pick<PortGuards, "bridge" | "vmPorts" | "watch" | "sync">;
+  readonly ports: Pick<PortGuards, "bridge" | "vmPorts" | "checksSource" | "watch" | "sync">;
   readonly addresses: PeerAddresses;
   readonly health: Pick<Health, "warn">;
   readonly log: Pick<Logger, "warn">;
@@ -64,7 +64,7 @@ export function createBridgeHolders(options: BridgeHoldersOptions): BridgeHolder
   const arp = createArpHolders({
     ...options,
     bridge,
-    isChecked,
+    isChecked: (port) => macCheck && ports.checksSource(port),
     isExplained: (port) => namespaces.explains(port),
     readNamespaces,
     limited: (port) =>

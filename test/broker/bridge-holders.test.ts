@@ -32,6 +32,7 @@ test.each([
       ports: {
         bridge: { links, table, options },
         vmPorts,
+        checksSource: (port: number) => vmPorts.has(port),
         watch: () => {},
         sync: () => table.changed.ports.forEach((port) => vmPorts.add(port)),
       },

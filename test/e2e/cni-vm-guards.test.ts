@@ -8,7 +8,7 @@ import { prefixOf } from "#core/address/prefix.ts";
 import { twinOf } from "#core/address/twin.ts";
 import { client } from "#test/kit/client-packet.ts";
 import { type NetworkNamespace, namespaces } from "#test/kit/namespaces.ts";
-import { poolFile, type ServingNode, startNode } from "#test/kit/serving-node.ts";
+import { GATEWAY, poolFile, type ServingNode, startNode } from "#test/kit/serving-node.ts";
 import { arpRequest, openStation } from "./ethernet.ts";
 import { advertisement, ipv6, passing, tagged, udpTo } from "./ipv6-frames.ts";
 import { addPod, callNetwork } from "./runtime.ts";
@@ -92,6 +92,21 @@ test.each([
   for (const command of commands?.[0].split(" && ") ?? [])
     await node.cocoonNet(...command.split(" ").slice(1));
   await expect.poll(passed).toEqual(["frame"]);
+});
+
+test("a Cocoon VM that answers ARP for a neighbour's address is no duplicate", async () => {
+  const spare = "10.94.0.201";
+  async function answer() {
+    for (const address of [pod.address, spare]) {
+      const reply = arpRequest({ from: vm.mac, ip: ip(address), target: ip(GATEWAY) });
+      reply.writeUInt16BE(2, 20);
+      await vm.station.send(reply);
+    }
+    return JSON.stringify((await node.broker.ask("GET", `/v1/leases/${spare}`)).body);
+  }
+  await expect.poll(answer, { interval: 20, timeout: 20_000 }).toMatch(/veth[0-9a-f]{8}/);
+  const { problems = [] } = await node.status();
+  expect(problems.map(({ code }) => code)).not.toContain("duplicate-address");
 });
 
 test("an address leaves its port with its lease", async () => {
