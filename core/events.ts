@@ -92,6 +92,8 @@ export type BusinessEvent =
       readonly pool: string;
       readonly mac?: Mac;
       readonly name?: string;
+      /** Of `vm attach`, whose VM may have no MAC yet. */
+      readonly port?: string;
     }
   | {
       readonly event: "reservation.added" | "reservation.removed";

@@ -54,6 +54,8 @@ function reportOf(event: BusinessEvent, asker: Client): Report | undefined {
 }
 
 function inWords({ name, mac, port }: Client): string {
+  if (mac === undefined && port !== undefined && name !== undefined)
+    return `VM ${name} on port ${port}`;
   if (mac === undefined) return name === undefined ? "A container" : `Pod ${name}`;
   return `VM ${name === undefined ? mac : `${name} (${mac})`}${port === undefined ? "" : ` on port ${port}`}`;
 }
@@ -91,7 +93,7 @@ export function watchRefusals(
         // A clone gets a NAK under the MAC of its snapshot, and its address under a new one.
         const isServed =
           problem.mac === undefined
-            ? event.owner.kind === "container" && problem.name === name
+            ? event.owner.kind === (problem.port === undefined ? "container" : "guest") && problem.name === name
             : problem.mac === mac || (isNak && port !== undefined && problem.port === port);
         if (isServed) refused.delete(key);
       }

@@ -72,7 +72,8 @@ export function decideAttachVm(
   const ip = addressFor(ledger, pool, request, nic);
   if (ip instanceof BrokerError) {
     const isFull = ip.code === "pool-exhausted" && !hasAvailable(ledger, pool);
-    return unchanged(ip, isFull ? [{ event: "pool.exhausted", pool: pool.name, name }] : []);
+    const port = request.port.name;
+    return unchanged(ip, isFull ? [{ event: "pool.exhausted", pool: pool.name, name, port }] : []);
   }
   const held = ledger.heldByGuest(mac).find((lease) => lease.ip === ip);
   if (held === undefined || !nic.isRepeat) {

@@ -273,7 +273,10 @@ test("a full pool takes a deleted VM's address, and that VM's record ends", asyn
   const old = await attach("old", "old", {}, small);
   expect(await put("new", "new", {}, small)).toMatchObject({ status: 507 });
   expect(await names(small)).not.toContain("new");
+  const problems = async () => JSON.stringify((await small.status()).problems);
+  await expect.poll(problems).toContain("VM new on port new got no address");
   await run(small, "ip link del old");
   expect(await attach("new", "new", {}, small)).toMatchObject({ ip: old.ip });
   await expect.poll(() => names(small)).not.toContain("old");
+  await expect.poll(problems).not.toContain("got no address");
 });
