@@ -44,7 +44,8 @@ export class AttachedPorts {
 
   /** Takes a link that may have been deleted. */
   setLink(index: number): void {
-    if (this.#table.facts(index) === undefined && this.#recorded.has(index)) this.#deleted.add(index);
+    if (this.#table.facts(index) === undefined && this.#recorded.has(index))
+      this.#deleted.add(index);
   }
 
   /** Takes the records at the start. Off the bridge, only a running VM's port is known not to be a new link. */
@@ -52,7 +53,8 @@ export class AttachedPorts {
     for (const vm of vms) {
       for (const { index, name } of this.#ofBoot(vm)) {
         const link = this.#table.facts(index);
-        if (link?.onBridge === false && !(link.carrier && link.name === name)) this.#deleted.add(index);
+        if (link?.onBridge === false && !(link.carrier && link.name === name))
+          this.#deleted.add(index);
       }
       this.follow(putVm(vm), now);
     }

@@ -64,11 +64,7 @@ export function portElements(table: PortTable, port: number, role: PortRole): Se
  * Ties the addresses that CNI gave to a veth's namespace to that port. A VM may send from no others, unless another allocator
  * serves this interface. No element names a MAC, because Cocoon changes the peer's after the ADD.
  */
-export function cniElements(
-  link: BridgePort,
-  behind: CniPort,
-  usesDhcp: boolean,
-): SetElement[] {
+export function cniElements(link: BridgePort, behind: CniPort, usesDhcp: boolean): SetElement[] {
   const [{ name }, { leases }] = [link, behind];
   const own = ownLeases(link, behind);
   const ofFamily = (set: SetName, { ip }: Lease): SetName =>

@@ -11,7 +11,14 @@ import type { Bridge } from "#broker/bridge/bridge.ts";
 import { type BridgePort, assignedMac } from "#broker/bridge/links.ts";
 import type { Grants } from "./grants.ts";
 import type { GuardTables } from "./guard-tables.ts";
-import { cniElements, element, isConfined, isPod, macElements, portElements } from "./port-elements.ts";
+import {
+  cniElements,
+  element,
+  isConfined,
+  isPod,
+  macElements,
+  portElements,
+} from "./port-elements.ts";
 import { PortIsolation } from "./port-isolation.ts";
 
 /** Former holders that stay blocked. The oldest gives way. */
@@ -152,7 +159,11 @@ export class PortGuards {
     if (this.vmPorts.has(port)) return true;
     const { links, cniPorts, table } = this.bridge;
     const [link, behind] = [links.get(port), cniPorts.get(port)];
-    return link !== undefined && behind !== undefined && isConfined(link, behind, table.macsOn(port).size > 0);
+    return (
+      link !== undefined &&
+      behind !== undefined &&
+      isConfined(link, behind, table.macsOn(port).size > 0)
+    );
   }
 
   /** The only MAC that the port may use without a lease. This replaces the bridge plugin's `macspoofchk`. */

@@ -99,7 +99,9 @@ export class PortAttacher {
     const link = this.#findPort(given.port);
     await this.#refuseOtherManagers(link);
     if (bridge.attached.isDeleted(link.index))
-      await leasing.submit("LABEL", (state) => decideDeletedPorts(state, bridge.attached.deleted()));
+      await leasing.submit("LABEL", (state) =>
+        decideDeletedPorts(state, bridge.attached.deleted()),
+      );
     const request = { ...given, port: bridge.attached.idOf(link), seconds: seconds() };
     const before = leasing.ledger.vms.get(given.name);
     const leased = new Set(before?.macs.filter((mac) => bridge.leases.of(mac).length > 0));

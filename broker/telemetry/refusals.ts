@@ -93,7 +93,8 @@ export function watchRefusals(
         // A clone gets a NAK under the MAC of its snapshot, and its address under a new one.
         const isServed =
           problem.mac === undefined
-            ? event.owner.kind === (problem.port === undefined ? "container" : "guest") && problem.name === name
+            ? event.owner.kind === (problem.port === undefined ? "container" : "guest") &&
+              problem.name === name
             : problem.mac === mac || (isNak && port !== undefined && problem.port === port);
         if (isServed) refused.delete(key);
       }
