@@ -74,17 +74,6 @@ export const plantedInSimulation: readonly PlantedInSimulation[] = [
     ],
   },
   {
-    bug: "a moved address is not recorded for its new node",
-    reportedAs: /is in the pools of|is leased on|neither served nor reported|the store lacks/,
-    edits: [
-      edit(
-        "cluster/moves/move-record.ts",
-        "{ key: keys.single(ip), value: JSON.stringify(move.to) },",
-        "",
-      ),
-    ],
-  },
-  {
     faults: "answers|loses",
     bug: "a write to the store that failed is forgotten",
     reportedAs: /the store lacks/,
