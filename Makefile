@@ -135,7 +135,7 @@ package: build ## Make the archives and the .deb for x86-64 and arm64, and both 
 	@npm run --silent package -- --arm64
 
 push: ## Push the broker's image for both architectures and print its manifest: make push IMAGE=<registry/name:tag> [OVERLAY=gke]
-	@: $${IMAGE:?name the image: make push IMAGE=registry.example/cocoon-net:0.3.0}
+	@: $${IMAGE:?name the image: make push IMAGE=registry.example/cocoon-net:0.4.0}
 	@command -v kubectl >/dev/null || { echo "make push needs kubectl, to print the manifest" >&2; exit 1; }
 	@test/setup/apt.sh push >&2
 	@$(MAKE) package >&2

@@ -30,7 +30,7 @@ spec:
       hostPID: true
       initContainers:
         - name: install-plugin
-          image: &image docker.io/library/cocoon-net:0.3.0 # Replace with the image in your registry.
+          image: &image docker.io/library/cocoon-net:0.4.0 # Replace with the image in your registry.
           args: [install, --plugin-only, --cni-bin-dir, /opt/cni/bin]
           securityContext: { readOnlyRootFilesystem: true }
           volumeMounts:

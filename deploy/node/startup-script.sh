@@ -4,7 +4,7 @@
 set -eu
 
 # Replace with the image in your registry. For a private registry, add --user to the pull below.
-IMAGE=${IMAGE:-docker.io/library/cocoon-net:0.3.0}
+IMAGE=${IMAGE:-docker.io/library/cocoon-net:0.4.0}
 # Every node needs its own subnet. To use one script for many nodes, replace --subnet with the --store of your cluster.
 INIT_FLAGS=${INIT_FLAGS:---platform gke --subnet 172.20.100.0/24}
 # Further options for `ctr run`, such as --env HTTPS_PROXY=...

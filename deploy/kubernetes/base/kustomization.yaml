@@ -15,4 +15,4 @@ resources:
 images:
   # From dist/cocoon-net-serve_VERSION_amd64.oci.tar, which `make package` leaves.
   - name: cocoon-net-serve
-    newTag: 0.3.0
+    newTag: 0.4.0

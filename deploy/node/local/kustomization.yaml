@@ -4,4 +4,4 @@ kind: Kustomization
 resources: [rbac.yaml, daemonset.yaml]
 images:
   # Set newName to the image in your registry.
-  - { name: cocoon-net, newName: docker.io/library/cocoon-net, newTag: 0.3.0 }
+  - { name: cocoon-net, newName: docker.io/library/cocoon-net, newTag: 0.4.0 }
