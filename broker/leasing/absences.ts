@@ -6,6 +6,7 @@ import { asError } from "#core/errors.ts";
 import { type GuestLease, isOfGuest } from "#core/ledger/lease.ts";
 import { SWEEP_LIMIT } from "#core/limits.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
+import type { BridgePort } from "#broker/bridge/links.ts";
 import type { PortGuards } from "#broker/guards/port-guards.ts";
 import { createKeeper } from "#broker/keeper.ts";
 import type { ArpAnswer, PortKernel } from "#broker/node/port-kernel.ts";
@@ -80,10 +81,19 @@ export function createAbsences(options: AbsencesOptions): Absences {
     await leasing.submit("SWEEP", (state, moment) => decideSilent(state, silent.values(), moment));
   }
 
+  /** A machine behind a NIC outlives the host's reboot too, and no block reaches its own segment. */
+  function hasOutsideClients(): boolean {
+    const { links } = ports.bridge;
+    const isNic = (link: BridgePort): boolean =>
+      link.kind !== "tun" && link.kind !== "veth" && links.isOnBridge(link);
+    return allowsRelay() || Iterator.from(links.all()).some(isNic);
+  }
+
   async function look(signal: AbortSignal): Promise<Millis | undefined> {
     await record();
     const { now } = leasing.moment();
-    const awaited = allowsRelay() ? [] : [...ledger.absent("awaited")];
+    const isAwaiting = ledger.countAbsent("awaited") > 0 && !hasOutsideClients();
+    const awaited = isAwaiting ? [...ledger.absent("awaited")] : [];
     const removed = [...unconfirmed];
     const doubtful = new Set([
       ...awaited.filter((lease) => dueAt(lease) <= now),
@@ -91,7 +101,7 @@ export function createAbsences(options: AbsencesOptions): Absences {
     ]);
     if (doubtful.size > 0) await askFor([...doubtful], signal);
     for (const mac of removed) unconfirmed.delete(mac);
-    const [next] = allowsRelay() ? [] : ledger.absent("awaited");
+    const [next] = isAwaiting ? ledger.absent("awaited") : [];
     return next && Math.min(LONGEST_WAIT, Math.max(SETTLE, dueAt(next) - leasing.moment().now));
   }
 

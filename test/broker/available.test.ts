@@ -164,6 +164,15 @@ test("where relays are allowed, only VMs whose port was deleted are available", 
   expect(node.order()).toEqual([at(2)]);
 });
 
+test("with a NIC on the bridge, a silent machine keeps its lease, because it may have outlived the reboot", async () => {
+  const node = await nodeWith(5);
+  await node.unplug(1);
+  await node.reboot();
+  node.host.kernel.setCarrier(node.host.kernel.addNic(), true);
+  await node.pass(5 * MINUTE);
+  expect(node.order()).toEqual([at(2)]);
+});
+
 test("a reservation and a pod can name the address of a gone VM, but not of a running one", async () => {
   const node = await nodeWith(3);
   await node.unplug(1, 2);

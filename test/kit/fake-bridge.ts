@@ -114,6 +114,10 @@ export function bootKernel() {
       links.set(++lastIndex, { ...PLAIN, index: lastIndex, name, kind: "tun" });
       return lastIndex;
     },
+    addNic() {
+      links.set(++lastIndex, { ...PLAIN, index: lastIndex, name: `eth${lastIndex}`, kind: "" });
+      return lastIndex;
+    },
     addVeth(namespace: string) {
       const index = ++lastIndex;
       links.set(index, {
