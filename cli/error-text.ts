@@ -2,7 +2,7 @@
 
 import { BrokerError, toBrokerError } from "#core/errors.ts";
 import type { Terminal } from "./terminal.ts";
-import { wrap } from "./wrap-text.ts";
+import { wrap, wrapAroundCommands } from "./wrap-text.ts";
 
 /** Read from the raw words, because a usage error leaves the command line unparsed. */
 export const wantsData = (argv: readonly string[]): boolean =>
@@ -14,10 +14,16 @@ export function errorText({ code, message, details, hint }: BrokerError, asData:
   return `cocoon-net: ${message}\n${details === "" ? "" : `  ${details}\n`}${hint === "" ? "" : `next: ${hint}\n`}`;
 }
 
-/** Breaks the message between words. The details and the hint keep their lines, because they may hold commands. */
+/** Breaks the message and the hint between words. Details and texts of several lines keep their layout. */
 export function errorOnTerminal(error: BrokerError, terminal: Terminal): string {
   const [first = "", ...rest] = errorText(error, false).split("\n");
-  return [wrap(first, 0, terminal), ...rest].join("\n");
+  const lead = "next: ";
+  const further = rest.map((line) =>
+    line.startsWith(lead)
+      ? lead + wrapAroundCommands(line.slice(lead.length), lead.length, terminal)
+      : line,
+  );
+  return [wrap(first, 0, terminal), ...further].join("\n");
 }
 
 export function errorForUser(thrown: unknown): BrokerError {

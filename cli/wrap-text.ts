@@ -9,12 +9,26 @@ const LEAST_WIDTH = 24;
 
 type Screen = Pick<Terminal, "screen">;
 
+/** A command inside a sentence: a known program or a word before an option, up to the end of its clause. */
+const COMMAND =
+  /(?:(?:cocoon-net|systemctl|journalctl|kubectl|gcloud|apt-get|modprobe|sysctl|iptables|nft|ip|rm|sudo) |\S+ (?=-\w))(?: '[^']*'|.)*?(?:[;,.](?= )|$)/;
+const COMMAND_OR_WORD = new RegExp(`${COMMAND.source}|\\S+`, "g");
+
 /** For text that starts at the column `indent`, as its further lines do. A word that is too long stays whole. */
-export function wrap(text: string, indent: number, { screen }: Screen): string {
+export const wrap = (text: string, indent: number, terminal: Screen): string =>
+  fill(oneLine(text).split(" "), indent, terminal);
+
+/** For prose that may quote commands. Each command stays on one line, so that it can be copied. */
+export const wrapAroundCommands = (text: string, indent: number, terminal: Screen): string =>
+  terminal.screen === undefined
+    ? oneLine(text)
+    : fill(oneLine(text).match(COMMAND_OR_WORD) ?? [], indent, terminal);
+
+function fill(words: readonly string[], indent: number, { screen }: Screen): string {
   const width = screen === undefined ? Infinity : screen.columns() - indent;
-  if (width < LEAST_WIDTH) return oneLine(text);
+  if (width < LEAST_WIDTH) return words.join(" ");
   const lines: string[] = [];
-  for (const word of oneLine(text).split(" ")) {
+  for (const word of words) {
     const last = lines.at(-1);
     if (last !== undefined && last.length + 1 + word.length <= width)
       lines[lines.length - 1] += ` ${word}`;

@@ -251,7 +251,7 @@ async function show(
       problemsText(problems, context.terminal, wide),
       holdingsText(holdings),
       at === undefined || wide
-        ? eventsText(events, context.now(), context.terminal.screen !== undefined && !wide)
+        ? eventsText(events, context.now(), wide, context.terminal)
         : "",
       truncated && at === undefined && !wide ? "Older entries: --output wide\n" : "",
       ports.some((port) => port !== undefined)

@@ -6,8 +6,10 @@ import { isStatic } from "#core/ledger/static-lease.ts";
 import type { Millis } from "#core/time.ts";
 import type { PortFacts } from "#cli/doctor/traffic/why-facts.ts";
 import { describeEvent } from "#cli/event-text.ts";
+import type { Terminal } from "#cli/terminal.ts";
 import { formatPairs, formatTable, oneLine } from "#cli/text-table.ts";
 import { localTime, relative, rfc3339 } from "#cli/time-text.ts";
+import { wrapAroundCommands } from "#cli/wrap-text.ts";
 
 export function addressText(answer: AddressAnswer, now: number, port?: PortFacts): string {
   const { lease, route, neighbour } = answer;
@@ -130,13 +132,18 @@ export const holdingsText = (holdings: readonly Holding[]): string =>
       );
 
 /** The short form leaves the owner out where a name or MAC identifies it. */
-export function eventsText(events: readonly RecordedEvent[], now: Millis, short: boolean): string {
+export function eventsText(events: readonly RecordedEvent[], now: Millis, wide: boolean, terminal: Terminal): string {
+  const short = terminal.screen !== undefined && !wide;
   const shown = (event: RecordedEvent): RecordedEvent =>
     short && (event["name"] ?? event["mac"]) !== undefined
       ? { ...event, ownerText: undefined }
       : event;
   return events
-    .map((event) => `${relative(event.at, now)}: ${describeEvent(shown(event))}\n`)
+    .map((event) => {
+      const lead = `${relative(event.at, now)}: `;
+      const text = describeEvent(shown(event));
+      return `${lead}${terminal.screen === undefined ? text : wrapAroundCommands(text, lead.length, terminal)}\n`;
+    })
     .join("");
 }
 

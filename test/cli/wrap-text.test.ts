@@ -1,7 +1,7 @@
 // Text for a terminal breaks between words, and a command stays whole.
 
 import { expect, test } from "vitest";
-import { wrap, wrapRemedy } from "#cli/wrap-text.ts";
+import { wrap, wrapAroundCommands, wrapRemedy } from "#cli/wrap-text.ts";
 import { problemOf } from "#core/problems/table.ts";
 
 const terminal = { screen: { columns: () => 40, rows: () => 24, clear: () => undefined } };
@@ -25,4 +25,18 @@ test("a remedy's command gets a line of its own", () => {
     "change that rule unless it is\n  intended; to see its chain:\n  nft --handle list chain ip filter FORWARD",
   );
   expect(wrapRemedy(report, 2, {})).toBe(report.next);
+});
+
+test.each([
+  [
+    "stop it first, even if it hangs: systemctl stop cocoon-net, then run the command again",
+    "stop it first, even if it hangs:\nsystemctl stop cocoon-net, then run the\ncommand again",
+  ],
+  [
+    "the list of all listeners from ss -lunp 'sport = :67, a; b' names it; stop it",
+    "the list of all listeners from\nss -lunp 'sport = :67, a; b' names it;\nstop it",
+  ],
+])("a hint breaks only outside its commands: %s", (hint, wrapped) => {
+  expect(wrapAroundCommands(hint, 0, terminal)).toBe(wrapped);
+  expect(wrapAroundCommands(hint, 0, {})).toBe(hint);
 });
