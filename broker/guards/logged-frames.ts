@@ -117,10 +117,12 @@ export function handleLoggedFrame(frame: LoggedFrame, options: LoggedFramesOptio
     if (ip === undefined)
       return problems.dropped({ port, mac, reason: "protocol", number: etherType });
     const lessee = ports.bridge.leases.macOf(ip);
+    const { askedFor } = addressesIn(frame);
     const drop = {
       port,
       mac,
       ip,
+      askedFor,
       twin: source,
       reason: "address",
       isLeftover: isLeftover(frame),

@@ -37,6 +37,8 @@ export interface Drop {
   readonly twin?: Ip | undefined;
   /** The MAC that has leased `ip`. */
   readonly lessee?: Mac | undefined;
+  /** The target, if the frame is an ARP request. */
+  readonly askedFor?: Ip | undefined;
   /** The VLAN ID or the EtherType. */
   readonly number?: number | undefined;
   /** The frame opens no connection: it is a TCP segment without SYN. */
@@ -187,7 +189,7 @@ export class PortProblems {
     if (ip === undefined) return problemOf("dropped frames/protocol", facts);
     const isOfCni = bridge.cniPorts.get(drop.port) !== undefined;
     const site = this.#site ?? siteOfPool(bridge.options.pool);
-    return sourceProblem(bridge, site, { ...facts, ip, lessee, twin, isOfCni });
+    return sourceProblem(bridge, site, { ...facts, ip, lessee, twin, isOfCni, askedFor: drop.askedFor });
   }
 
   #usesOwnMac(port: number): boolean {

@@ -22,6 +22,8 @@ interface Sender {
   readonly lessee: Mac | undefined;
   /** The frame's source, if that is the twin of `ip`. */
   readonly twin?: Ip | undefined;
+  /** The target, if the frame is an ARP request. */
+  readonly askedFor?: Ip | undefined;
   /** The port has its addresses from CNI, so a reservation would give it none. */
   readonly isOfCni?: boolean;
 }
@@ -29,7 +31,7 @@ interface Sender {
 export function sourceProblem(
   { leases, options: { ledger, pool } }: Pick<Bridge, "leases" | "options">,
   site: NodeSite,
-  { port, mac, ip, lessee, twin, isOfCni = false }: Sender,
+  { port, mac, ip, lessee, twin, askedFor, isOfCni = false }: Sender,
 ): Report {
   const record = ledger.vms.ofMac(mac) ?? (lessee && ledger.vms.ofMac(lessee));
   const [lease] = ledger.heldByGuest(mac);
@@ -61,6 +63,9 @@ export function sourceProblem(
   if (network !== undefined) return refused(`not leased to it, and lies in ${network}`);
   // The node routes a source through the VM's own address.
   if (!isOfCni && leases.of(mac).length === 0) return refused("not an address of this node");
+  // A VM that looks for a neighbour of another network has that network's settings, and routes nothing through the node.
+  if (askedFor !== undefined && askedFor !== ip && sourceFault(site, singlePrefix(askedFor)) === undefined)
+    return refused("not an address of this node");
   const sources = [...(record?.sources ?? []), `${ip}/32`].join(",");
   return problemOf("dropped frames/routed", { ...facts, sources });
 }

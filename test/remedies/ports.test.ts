@@ -1,6 +1,8 @@
 // The remedies for VMs whose frames are dropped or whose requests are refused.
 
 import { expect } from "vitest";
+import { ip as toIp } from "#core/address/address.ts";
+import { arpRequest } from "#test/e2e/ethernet.ts";
 import { datagram, passes } from "#test/e2e/vm-frames.ts";
 import { addPod, addressOf } from "#test/e2e/runtime.ts";
 import { client, clientPacket } from "#test/kit/client-packet.ts";
@@ -44,6 +46,12 @@ scenarios({
           what: `the drop of ${ip}`,
         }),
       ).toMatchObject({ commands: [] });
+    // Nor can one help a VM that has the settings of another network.
+    const foreign = { ip: toIp("172.30.0.5"), target: toIp("172.30.0.1") };
+    vms.plug(D).send(arpRequest({ from: D, ...foreign }));
+    await expect
+      .poll(async () => (await node.status()).problems?.find((one) => one.ip === foreign.ip))
+      .toMatchObject({ commands: [] });
     await node.expectUndisturbed();
   },
 
