@@ -190,7 +190,7 @@ export const HOST_PROBLEMS = {
     what: "VMs and pods cannot reach those on {nodes}",
     why: "the nodes answer each other on their link, but packets with guests' addresses get no answer",
     advice:
-      "turn off the source and destination check or the port security of each node's NIC; otherwise look for a stopped broker, a firewall or a missing route on {nodes}",
+      "run doctor on {nodes}, where a stopped broker, a missing bridge or a firewall has this effect too; if it finds nothing, turn off the source and destination check or the port security of each node's NIC",
   },
   "peer-routes/virtual-address": {
     what: "Other nodes may route through {address}, which can move to another machine",
