@@ -105,13 +105,14 @@ export function forwardedPaths(
   ];
 }
 
-/** Every packet that a guest sends on this outbound path, and every reply. A rule that drops one of them cuts the guest off. */
-export function wholeTraffic(outbound: Path): readonly Path[] {
-  const { bridge, packet } = outbound;
-  const open = ["protocol", "sourcePort", "destinationPort", "mark"] as const;
+/** Every packet of the protocol that a guest sends on this outbound path, and every reply. */
+export function wholeTraffic(outbound: Path, protocol: "tcp" | "udp"): readonly Path[] {
+  const { bridge } = outbound;
+  const packet = { ...outbound.packet, protocol };
+  const open = ["sourcePort", "destinationPort", "mark"] as const;
   const back = { in: packet.out, out: bridge, destination: packet.source };
   return [
-    { ...outbound, open: [...open, "destination"] },
+    { ...outbound, packet, open: [...open, "destination"] },
     {
       kind: "reply",
       what: `replies from ${packet.out} to ${bridge}`,

@@ -32,7 +32,7 @@ export interface FirewallDrop {
   /** Hook, table, chain and rule. */
   readonly where: string;
   readonly remedy: Remedy;
-  /** It drops all that guests send to other hosts, or every reply. */
+  /** It drops all TCP and UDP that guests send to other hosts, or every reply. */
   readonly isTotal?: boolean;
 }
 
@@ -74,7 +74,11 @@ export async function firewallDrops(
       forwarded.map((paths) => [dhcpRequest(bridge), ...paths, ...further]),
     );
     const outbound = forwarded.map((paths) => paths.filter(({ kind }) => kind === "outbound"));
-    const whole = await blockedForAll(outbound.map((paths) => paths.flatMap(wholeTraffic)));
+    const allOf = (protocol: "tcp" | "udp"): Promise<readonly Blocked[]> =>
+      blockedForAll(outbound.map((paths) => paths.flatMap((one) => wholeTraffic(one, protocol))));
+    // Pings alone are no way out. ufw forwards them whatever its default is.
+    const [tcp, udp] = await Promise.all([allOf("tcp"), allOf("udp")]);
+    const whole = tcp.filter(({ path }) => udp.some((other) => other.path.what === path.what));
     return dropsOf(blocked.filter(isForeign), whole.filter(isForeign));
   } catch (thrown) {
     return toBrokerError(thrown).message;
