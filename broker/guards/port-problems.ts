@@ -189,7 +189,14 @@ export class PortProblems {
     if (ip === undefined) return problemOf("dropped frames/protocol", facts);
     const isOfCni = bridge.cniPorts.get(drop.port) !== undefined;
     const site = this.#site ?? siteOfPool(bridge.options.pool);
-    return sourceProblem(bridge, site, { ...facts, ip, lessee, twin, isOfCni, askedFor: drop.askedFor });
+    return sourceProblem(bridge, site, {
+      ...facts,
+      ip,
+      lessee,
+      twin,
+      isOfCni,
+      askedFor: drop.askedFor,
+    });
   }
 
   #usesOwnMac(port: number): boolean {

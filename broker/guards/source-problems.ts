@@ -64,7 +64,11 @@ export function sourceProblem(
   // The node routes a source through the VM's own address.
   if (!isOfCni && leases.of(mac).length === 0) return refused("not an address of this node");
   // A VM that looks for a neighbour of another network has that network's settings, and routes nothing through the node.
-  if (askedFor !== undefined && askedFor !== ip && sourceFault(site, singlePrefix(askedFor)) === undefined)
+  if (
+    askedFor !== undefined &&
+    askedFor !== ip &&
+    sourceFault(site, singlePrefix(askedFor)) === undefined
+  )
     return refused("not an address of this node");
   const sources = [...(record?.sources ?? []), `${ip}/32`].join(",");
   return problemOf("dropped frames/routed", { ...facts, sources });

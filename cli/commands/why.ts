@@ -250,9 +250,7 @@ async function show(
       notes.map((note) => `${oneLine(note)}\n`).join(""),
       problemsText(problems, context.terminal, wide),
       holdingsText(holdings),
-      at === undefined || wide
-        ? eventsText(events, context.now(), wide, context.terminal)
-        : "",
+      at === undefined || wide ? eventsText(events, context.now(), wide, context.terminal) : "",
       truncated && at === undefined && !wide ? "Older entries: --output wide\n" : "",
       ports.some((port) => port !== undefined)
         ? `To follow its packets: cocoon-net doctor --traffic ${oneLine(shellWord(subject))}\n`

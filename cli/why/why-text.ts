@@ -132,7 +132,12 @@ export const holdingsText = (holdings: readonly Holding[]): string =>
       );
 
 /** The short form leaves the owner out where a name or MAC identifies it. */
-export function eventsText(events: readonly RecordedEvent[], now: Millis, wide: boolean, terminal: Terminal): string {
+export function eventsText(
+  events: readonly RecordedEvent[],
+  now: Millis,
+  wide: boolean,
+  terminal: Terminal,
+): string {
   const short = terminal.screen !== undefined && !wide;
   const shown = (event: RecordedEvent): RecordedEvent =>
     short && (event["name"] ?? event["mac"]) !== undefined

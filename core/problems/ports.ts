@@ -70,7 +70,8 @@ export const PORT_PROBLEMS = {
   },
   "dropped frames/routed": {
     ...NOT_LEASED,
-    advice: "let the VM get its address by DHCP, or, if it keeps that address and routes for others",
+    advice:
+      "let the VM get its address by DHCP, or, if it keeps that address and routes for others",
     run: "cocoon-net vm set {name} --mac {macs} --source {sources}",
   },
   "dropped frames/static": {

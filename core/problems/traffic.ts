@@ -237,12 +237,17 @@ export const TRAFFIC_PROBLEMS = {
     ...FAILS,
     why: "the guest answers its gateway but not {source}, so it has no route there through {gateway}",
     advice:
-      "inside the guest, set the default route to {gateway}, and delete any other route that covers {source}",
+      "inside the guest, set the default route to {gateway}, and delete any other route that covers {source}; ignore this if the guest should use another network",
   },
   "path/guest-route-unsure": {
     why: "the guest answers its gateway but not {source}",
     advice:
       "check that the guest's default route leads to {gateway}; its firewall may also admit only its own subnet",
+  },
+  "path/guest-neighbour": {
+    ...FAILS,
+    why: "the bridge did not hand the guest's frame to the node, so the guest probably has a wrong MAC for {gateway}",
+    advice: "inside the guest, delete the ARP entry of {gateway}",
   },
   "path/guest-inside": {
     ...FAILS,

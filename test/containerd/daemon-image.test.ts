@@ -97,6 +97,16 @@ test("a node with nothing installed serves containers, which keep their addresse
     await sh(`iptables -I FORWARD -s ${ip} -j DROP`);
     expect(await faults(`--traffic ${ip}`)).toMatchObject([{ to: "outside", inferred: false }]);
     await sh(`iptables -D FORWARD -s ${ip} -j DROP`);
+    const port = /veth\w+/.exec(await sh("bridge link"))?.[0];
+    for (const [cut, mend, cause] of [
+      [`bridge link set dev ${port} state 0`, `bridge link set dev ${port} state 3`, "disabled"],
+      [`tc qdisc add dev ${port} root pfifo limit 0`, `tc qdisc del dev ${port} root`, "pfifo"],
+      [`ip rule add pref 5 from ${ip} prohibit`, "ip rule del pref 5", "prohibit"],
+    ] as const) {
+      await sh(cut);
+      expect(JSON.stringify(await faults(`--traffic ${ip}`))).toContain(cause);
+      await sh(mend);
+    }
     expect(await diagnose("--no-cloud")).toContainEqual(
       expect.objectContaining({ check: "uplink" }),
     );

@@ -5,6 +5,7 @@ import type { Finding } from "#core/problems/finding.ts";
 import { mac } from "#test/core/lease-fixtures.ts";
 import { followRemedy } from "#test/kit/remedies.ts";
 import { everyNth } from "#test/kit/sweep.ts";
+import { openLooseTap } from "#test/kit/tap.ts";
 import { FAR, FAR_DNS, type Lab, startLab } from "./cut-off.ts";
 import { startTapGuest } from "./tap-guest.ts";
 
@@ -119,6 +120,14 @@ describe("doctor", () => {
     });
   });
 
+  test("a firewall that forwards only pings, as ufw does, is a problem", async () => {
+    await stage(...policy("ct state established accept; ip protocol icmp accept;"));
+    expect(await complaints()).toEqual({
+      code: 7,
+      found: [expect.stringMatching(/^problem other firewalls: packets from cni0/)],
+    });
+  });
+
   const from = "doctor --no-cloud";
   test("a wrong entry for the router is deleted by the printed command", async () => {
     await stage(
@@ -164,6 +173,12 @@ describe("doctor --traffic SUBJECT", () => {
         "pod",
         "ip route del default",
         DEFAULT_ROUTE,
+      ],
+      [
+        /has a wrong MAC for 10.94.0.1/,
+        "vm",
+        `ip neighbour replace $GW dev eth0 lladdr ${mac(77)} nud permanent`,
+        "ip neighbour del $GW dev eth0",
       ],
       [/^TCP from inside the container/, ...rule("pod", "OUTPUT -p tcp --syn -j DROP")],
       [
@@ -257,6 +272,19 @@ describe("doctor --traffic SUBJECT", () => {
     expect(stdout).toContain(shown);
     expect(stdout).toMatch(/\nVerdict: no fault was found for box /);
     expect(code).toBe(0);
+  });
+
+  test("does not blame the route of a VM or pod that has another network", async () => {
+    const second = "ip link add net1 up type bridge; ip route replace default dev net1";
+    const mend = `ip link del net1; ${DEFAULT_ROUTE}`;
+    await stage("pod", second, mend);
+    await stage("vm", second, mend);
+    using _ = openLooseTap(lab.node, "tap-other");
+    for (const subject of ["box", "web"]) {
+      const { code, rows } = await lab.trace(subject);
+      expect(rows.find(({ detail }) => detail.startsWith("its own route"))?.result).toBe("skipped");
+      expect(code).toBe(0);
+    }
   });
 
   test("--watch fails DNS queries that get no answer, and not syslog", async () => {

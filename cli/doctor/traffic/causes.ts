@@ -66,8 +66,9 @@ const foreignRules = ({ rules }: Journey): readonly TracedRule[] =>
 export async function findCause(flow: Flow, seen: Observation, peer?: PeerGateway): Promise<Cause> {
   const [request, reply] = [journeyOf(seen, flow, false), journeyOf(seen, flow, true)];
   const isReset = reply.seen.some(({ headers }) => headers.isReset === true);
-  // A rule that rejects with a TCP reset answers in the target's name.
-  const isRejected = isReset && request.drop !== undefined && !request.isDelivered;
+  // A rule that rejects with a TCP reset answers in the target's name. A held request can get no other reply.
+  const isRejected =
+    (isReset || flow.isHeld === true) && request.drop !== undefined && !request.isDelivered;
   if (reply.isDelivered && isReset && !isRejected)
     return { ...refusal(request), isInferred: false, isOurs: false };
   const hasReply = reply.seen.length > 0 && !isRejected;
@@ -108,7 +109,7 @@ export async function findCause(flow: Flow, seen: Observation, peer?: PeerGatewa
   const guest = [flow.from, flow.to].find(({ kind }) => kind === "guest");
   let found = misled || (guest && (await ownAddress(guest.ip)));
   for (const suspect of suspects) found ??= await suspect();
-  found ??= problemOf("path/unexplained");
+  found ??= misaddressed(lost) ?? problemOf("path/unexplained");
   const last = stepsOf(lost).at(-1)?.replace(/ \(.*/, "");
   const where =
     last === undefined
@@ -117,6 +118,15 @@ export async function findCause(flow: Flow, seen: Observation, peer?: PeerGatewa
   const changed = foreignRules(lost).findLast(({ rule }) => CHANGES.test(rule));
   const why = `${where}; inferred: ${found.why}${changed === undefined ? "" : `; it was changed in ${ruleText(changed)}`}`;
   return { ...found, why, isInferred: true, isOurs: SETTING_RULES.test(found.why) };
+}
+
+/** Only a guest's own frames have a destination MAC that the guest chose. */
+function misaddressed({ isReply, from, to, seen }: Journey): Report | undefined {
+  const reached = (hook: string): boolean => seen.some(({ place }) => place === `bridge ${hook}`);
+  const isOwn = isReply && from.kind === "guest" && to.kind === "node" && ipFamily(to.ip) === 4;
+  return isOwn && reached("prerouting") && !reached("input")
+    ? problemOf("path/guest-neighbour", { gateway: to.ip })
+    : undefined;
 }
 
 /** Who refused a connection: its target, or the server to which a rule sent it. */

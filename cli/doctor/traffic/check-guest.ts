@@ -23,6 +23,7 @@ import {
 } from "./guest-probes.ts";
 import { type Sender, openSender } from "./guest-sender.ts";
 import { type Journey, type Observation, journeyOf } from "./journey.ts";
+import { mayUseOtherNetwork } from "./other-networks.ts";
 import { dnsCodeName, isDnsAnswer } from "./packet.ts";
 import {
   type PathFinding,
@@ -61,7 +62,11 @@ export async function checkGuest(
   await using sender = await openSender(guest, network, uplink, all);
   const gateway = { ip: network.gateway, mac: parseMac(bridge.address ?? "") ?? guest.mac };
   const test = { guest, network, gateway, sender };
-  const seen = await sender.send(first);
+  // A policy opens a domain's addresses when the VM looks the name up.
+  const isLookUp = ({ names }: Probe): boolean =>
+    network.hostName !== undefined && names.to === "dns";
+  await sender.send(first.filter(isLookUp));
+  const seen = await sender.send(first.filter((probe) => !isLookUp(probe)));
   const rows = await Promise.all(
     first.map(async (probe) => {
       const finding = await judge(probe, test, seen);
@@ -103,8 +108,12 @@ async function checkRoute({ guest, network, gateway }: GuestTest): Promise<PathF
   const what = "its own route";
   const answer = await askForRoute(guest, gateway, source);
   if (answer === "routed") return pathFinding(names, "passes", `${what} to other hosts`);
-  if (answer === "silent") return untested(names, `${what}: the guest answers only ARP`);
-  if (network.hasOtherLinks)
+  if (answer === "silent") {
+    const remedy =
+      "if the guest has no network, check its netmask, routes and firewall from inside";
+    return { ...untested(names, `${what}: the guest answers only ARP`), remedy };
+  }
+  if (network.hasOtherLinks || (await mayUseOtherNetwork(guest, source)))
     return untested(names, `${what}: the guest may use another of its interfaces`);
   const key = answer === "unrouted" ? "path/guest-route" : "path/guest-route-unsure";
   const fault = problemOf(key, {

@@ -26,7 +26,9 @@ export async function portState(facts: LinkFacts | undefined, bridge: LinkFacts)
   const { state = "forwarding", locked } = facts.linkinfo?.info_slave_data ?? {};
   if (facts.master !== bridge.ifname)
     return problemOf("path/off-bridge", { port, bridge: bridge.ifname });
-  const down = linkState(facts) ?? linkState(bridge);
+  // A bridge loses its carrier with its last forwarding port.
+  const isPortsFault = state !== "forwarding" && bridge.flags.includes("UP");
+  const down = linkState(facts) ?? (isPortsFault ? undefined : linkState(bridge));
   if (down !== undefined) return down;
   if (state !== "forwarding")
     return spanningTree(bridge) ?? problemOf("path/port-state", { port, state });

@@ -17,6 +17,8 @@ test("doctor --traffic names the policy, and --watch lists the refused destinati
     JSON.parse((await site.node.tryCocoonNet("doctor", ...words.split(" "), "-o", "json")).stdout);
   const rows = await doctor(`--traffic ${vm.ip} --to ${PRIVATE}:443`);
   expect(rows.find(({ to }) => to === "target")).toMatchObject(REFUSED);
+  const inbound = (await doctor(`--traffic ${vm.ip}`)).filter(({ to }) => to === vm.ip);
+  expect(inbound).toMatchObject([{ result: "passes" }, REFUSED]);
 
   const trying = setInterval(() => void probe(vm, "tcp", PRIVATE, 22), 200);
   const watched = await doctor(`--traffic ${vm.ip} --watch 2`).finally(() => clearInterval(trying));
