@@ -12,6 +12,7 @@ import {
   nextPrefixes,
   oldPrefixText,
   oldPrefixes,
+  twinRange,
 } from "#broker/node/old-prefixes.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import type { OutdatedPods } from "./outdated-pods.ts";
@@ -107,6 +108,6 @@ export function followPrefixChanges(options: PrefixChangeOptions): PrefixChanges
     ...keeper,
     onChange: (listener) => void (changed = listener),
     hasOld: () => old.length > 0,
-    isOld: (ip) => old.some((prefix) => containsIp(prefix, ip)),
+    isOld: (ip) => old.some((prefix) => containsIp(twinRange(prefix), ip)),
   };
 }

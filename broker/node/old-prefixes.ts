@@ -1,6 +1,7 @@
 // The IPv6 prefixes that the node has had since its boot, while guests may still have addresses of them.
 
 import { type Prefix, formatPrefix, overlaps, parsePrefix } from "#core/address/prefix.ts";
+import { twinPrefix } from "#core/address/twin.ts";
 import type { Millis } from "#core/time.ts";
 import type { TableName } from "./port-kernel.ts";
 import { chain, hook, perPort } from "./rule-text.ts";
@@ -26,13 +27,18 @@ export interface PrefixFacts {
   readonly isInUse: (prefix: Prefix) => boolean;
 }
 
+/** The part of a prefix in which twins lie. Two prefixes may overlap without sharing one. */
+export const twinRange = (prefix: Prefix): Prefix =>
+  twinPrefix(prefix, { family: 4, base: 0n, length: 0 });
+
 export function nextPrefixes(
   before: readonly UsedPrefix[],
   { current, now, leaseTime, isInUse }: PrefixFacts,
 ): readonly UsedPrefix[] {
   const old = before.flatMap(({ prefix: text, until = now + leaseTime }) => {
     const prefix = parsePrefix(text);
-    if (prefix === undefined || (current !== undefined && overlaps(prefix, current))) return [];
+    if (prefix === undefined) return [];
+    if (current !== undefined && overlaps(twinRange(prefix), twinRange(current))) return [];
     return until > now || isInUse(prefix) ? [{ prefix: text, until }] : [];
   });
   return [...old.slice(-MAX_OLD), ...(current ? [{ prefix: formatPrefix(current) }] : [])];

@@ -103,3 +103,12 @@ test("an old prefix is refused for a lease time, or while a pod has it, but not 
     { prefix: "fd00:1::/80" },
   ]);
 });
+
+test("an old prefix stays refused when a part of it with other twins follows", () => {
+  const current = prefix("fd00:1:0:0:1::/80");
+  const facts = { current, now: 0, leaseTime: 100, isInUse: () => false };
+  expect(nextPrefixes([{ prefix: "fd00:1::/64", until: 100 }], facts)).toEqual([
+    { prefix: "fd00:1::/64", until: 100 },
+    { prefix: "fd00:1:0:0:1::/80" },
+  ]);
+});
