@@ -123,6 +123,17 @@ test("the broker's own settings, a gap that the operator keeps, and dropped neig
   );
   await followRemedy(node, "ipv6 discovery/nft", { first: forget });
   await reaches(net.pod, "2001:db8:1::1");
+  // As ufw leaves a host with IPV6=no.
+  await sh(
+    node,
+    `nft delete table inet host; ip6tables -P OUTPUT DROP; ip6tables -F INPUT
+    ip -6 neighbour flush dev eth0`,
+  );
+  await expect
+    .poll(async () => JSON.stringify(await problemsOf(node)), WAIT)
+    .toMatch(/INPUT -i eth0.*OUTPUT -o eth0/);
+  await followRemedy(node, "ipv6 discovery/ip6tables", { first: forget });
+  await reaches(net.pod, "2001:db8:1::1");
 });
 
 test("a node without the broker's iptables rules: no NAT, and inbound connections", async () => {
