@@ -1,7 +1,6 @@
-// The example of docs/packets.md, and the report of rules that portmap and Docker lose in a flush.
+// An operator's FORWARD rules, and the report of rules that portmap and Docker lose in a flush.
 
 import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { ip } from "#core/address/address.ts";
 import { applyNode } from "#broker/node/apply.ts";
@@ -11,9 +10,12 @@ import { run } from "#test/kit/fresh-namespace.ts";
 import { network, openNode, prefix } from "./node-fixture.ts";
 import { addGuest, openOutside } from "./peers.ts";
 
-it("the rules for one VM work as printed", async () => {
-  const page = readFileSync(new URL("../../docs/packets.md", import.meta.url), "utf8");
-  const example = /```sh\n(.*?)```/s.exec(page)?.[1] ?? "false";
+it("an operator's rules for one VM decide before our ACCEPT", async () => {
+  const example = `iptables -N VM-DB
+    iptables -A VM-DB -m conntrack --ctstate ESTABLISHED,RELATED -j RETURN
+    iptables -A VM-DB -d 10.94.0.3 -j RETURN
+    iptables -A VM-DB -j REJECT
+    iptables -I FORWARD -s 10.94.0.2 -j VM-DB`;
   await using node = openNode();
   const subnet = prefix("10.94.0.0/24");
   const setting = { ...network, gateway: ip("10.94.0.1"), subnet, guestIsolation: true };
