@@ -11,6 +11,7 @@ import { isFloating, isStatic } from "#core/ledger/static-lease.ts";
 import { MAX_LIST, type VmRecord } from "#core/ledger/vm-records.ts";
 import { vmNameOf } from "#core/ledger/vm.ts";
 import { shellWord } from "#core/shell-word.ts";
+import { restricts } from "#core/policy/policy.ts";
 import type { DecisionTime } from "#core/time.ts";
 import { hasLostPort, isAbsent } from "./absence.ts";
 import { Draft } from "./decision-draft.ts";
@@ -184,6 +185,11 @@ export function decideReleaseVm(
   const record = ledger.vms.get(name);
   if (kept === 0 && record?.sources.length === 0 && !record.policy)
     draft.changes.push({ op: "delete", key: vmKey(name) });
+  // Without its leases, a record of `attach` would end, and the VM would start open next time.
+  if (record?.transient && restricts(record.policy)) {
+    const { transient: _transient, ...lasting } = record;
+    draft.changes.push(putVm(lasting));
+  }
   return draft.decision(leases.map(({ ip }) => ip));
 }
 
