@@ -2,7 +2,7 @@
 
 import { parseIp } from "#core/address/address.ts";
 import type { Prefix } from "#core/address/prefix.ts";
-import { decideKeepPolicies } from "#core/decide/keep-policy.ts";
+import { decideKeepPolicies, decideMarkPolicies } from "#core/decide/keep-policy.ts";
 import { listFirst } from "#core/first-few.ts";
 import type { Lease } from "#core/ledger/lease.ts";
 import type { Change } from "#core/ledger/record.ts";
@@ -34,6 +34,7 @@ export async function openPolicies(host: Host): Promise<Policies> {
 
   async function activate(): Promise<PolicyController> {
     const { wirePolicyController } = await import("./policy-controller.ts");
+    if (controller === undefined) void markLedger(host, true);
     controller ??= wirePolicyController(host, () => clusterRanges());
     activated.resolve();
     return controller;
@@ -49,10 +50,12 @@ export async function openPolicies(host: Host): Promise<Policies> {
     const first = await activate();
     // An earlier broker's tables know the running VMs' ports, which this broker has not recalled yet.
     if (!hadTable) await first.write();
-  } else if (hadTable)
-    for (const table of POLICY_TABLES)
+  } else {
+    for (const table of hadTable ? POLICY_TABLES : [])
       if ((await host.nft.list(table)) !== undefined)
         await host.nft.write(`delete table ${table.family} ${table.table}\n`);
+    if (ledger.meta("policies") !== undefined) await markLedger(host, false);
+  }
   served.onChange(() => void (controller === undefined && isConfigured() && activate()));
   services.onCommit((changes) => {
     if (controller === undefined && changes.some(namesPolicy)) void activate();
@@ -87,6 +90,14 @@ export async function openPolicies(host: Host): Promise<Policies> {
     },
   };
 }
+
+/** Never rejects: the policies do not depend on the mark, and the next start tries again. */
+const markLedger = ({ services, telemetry }: Host, areUsed: boolean): Promise<void> =>
+  services.leasing
+    .submit("LABEL", (ledger) => decideMarkPolicies(ledger, areUsed))
+    .catch(({ message }: Error) =>
+      telemetry.log.warn(`the ledger does not record whether policies are in use: ${message}`),
+    );
 
 /** The kernel still knows which addresses had a restricting policy. A rebuilt ledger must not open them. */
 async function closeForgottenVms({ kernel, services, telemetry }: Host): Promise<void> {

@@ -56,11 +56,13 @@ export function decodeRecord(
 
 function policyIn(record: LedgerRecord): string | undefined {
   if (record.kind === "vm") return record.vm.policy;
+  if (record.kind === "meta" && record.meta.name === "policies") return record.meta.value;
   return record.kind === "lease" ? record.lease.policy : undefined;
 }
 
 function withPolicy(record: LedgerRecord | undefined, policy: unknown): LedgerRecord | undefined {
   if (typeof policy !== "string" || !isPolicyName(policy)) return undefined;
+  if (record?.kind === "meta" && record.meta.name === "policies") return record;
   if (record?.kind === "vm") return { ...record, vm: { ...record.vm, policy } };
   return record?.kind === "lease" ? { ...record, lease: { ...record.lease, policy } } : undefined;
 }

@@ -27,7 +27,7 @@ import {
 import { cursorRow, readCursor } from "./cursor-row.ts";
 
 const ownerKinds = ["container", "guest", "found"];
-const metaNames = ["sequence", "mirror", "boot"] as const;
+const metaNames = ["sequence", "mirror", "boot", "policies"] as const;
 
 /** The record's parts; JSON writes an absent one as `null`. */
 export function rowOf(record: LedgerRecord): readonly unknown[] {

@@ -3,7 +3,7 @@
 import type { Ip, Mac } from "#core/address/address.ts";
 import type { Lease } from "#core/ledger/lease.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
-import { type Change, putVm } from "#core/ledger/record.ts";
+import { type Change, metaKey, putVm } from "#core/ledger/record.ts";
 import { NODE_DEFAULT, OPEN } from "#core/policy/policy.ts";
 import { Draft } from "./decision-draft.ts";
 import type { Decision } from "./effects.ts";
@@ -21,6 +21,21 @@ export function decideKeepPolicies(
     const policy = policyOf(held);
     if (policy !== before) draft.put(policy === undefined ? lease : { ...lease, policy });
   }
+  return draft.decision(undefined);
+}
+
+/**
+ * Release 0.3.0 refuses a ledger with this mark. It would ignore `vm-policy` in the environment, and the tables that it
+ * leaves in the kernel would cut off every new address.
+ */
+export function decideMarkPolicies(ledger: Ledger, areUsed: boolean): Decision<void> {
+  const draft = new Draft(ledger);
+  if (areUsed !== (ledger.meta("policies") !== undefined))
+    draft.changes.push(
+      areUsed
+        ? { op: "put", record: { kind: "meta", meta: { name: "policies", value: "used" } } }
+        : { op: "delete", key: metaKey("policies") },
+    );
   return draft.decision(undefined);
 }
 

@@ -20,9 +20,9 @@ export interface Cursor {
   readonly ip: Ip;
 }
 
-/** One fact about the ledger itself: `sequence`, `mirror` (digest of the mirror written last), `boot`. */
+/** One fact about the ledger itself: `sequence`, `mirror` (digest of the mirror written last), `boot`, `policies` (the node uses some). */
 export interface Meta {
-  readonly name: "sequence" | "mirror" | "boot";
+  readonly name: "sequence" | "mirror" | "boot" | "policies";
   readonly value: string;
 }
 

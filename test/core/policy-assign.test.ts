@@ -6,6 +6,7 @@ import { inheritedRecords } from "#cluster/takeover/inherited-leases.ts";
 import { ip } from "#core/address/address.ts";
 import { carriedWith } from "#core/decide/carried-vm.ts";
 import { policyChanges } from "#core/decide/keep-policy.ts";
+import { decideMarkPolicies } from "#core/decide/keep-policy.ts";
 import { decideReleaseVm } from "#core/decide/vm-record.ts";
 import type { GuestLease } from "#core/ledger/lease.ts";
 import { Ledger } from "#core/ledger/ledger.ts";
@@ -74,6 +75,28 @@ test("a record with a policy survives vm release", () => {
   const changesOf = (policy: string) =>
     decideReleaseVm(ledgerOf([record("a", policy, FIRST)]), "a", { now: 0, bootId: "" }).changes;
   expect([changesOf("closed").length, changesOf("").length]).toEqual([0, 1]);
+});
+
+test("vm release makes a record of vm attach last if it restricts the VM", () => {
+  const changesOf = (policy: string) => {
+    const vm = { name: "a", macs: [FIRST], sources: [], policy };
+    const ledger = ledgerOf([{ kind: "vm", vm: { ...vm, transient: true } }]);
+    return { vm, changes: decideReleaseVm(ledger, "a", { now: 0, bootId: "" }).changes };
+  };
+  const { vm, changes } = changesOf("closed");
+  expect(changes).toEqual([{ op: "put", record: { kind: "vm", vm } }]);
+  expect(changesOf("open").changes).toEqual([]);
+});
+
+test("the mark of a node that uses policies has the version that 0.3.0 refuses", () => {
+  const mark = { kind: "meta", meta: { name: "policies", value: "used" } } as const;
+  expect(decideMarkPolicies(ledgerOf([]), true).changes).toEqual([{ op: "put", record: mark }]);
+  expect(decideMarkPolicies(ledgerOf([mark]), true).changes).toEqual([]);
+  expect(decideMarkPolicies(ledgerOf([mark]), false).changes).toEqual([
+    { op: "delete", key: recordKey(mark) },
+  ]);
+  expect(encodeRecord(mark)).toMatch(/^\[2,/);
+  expect(decodeRecord(recordKey(mark), Buffer.from(encodeRecord(mark)))).toEqual({ record: mark });
 });
 
 test("only a record with a policy has the version that 0.3.0 refuses", () => {
