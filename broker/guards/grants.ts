@@ -26,6 +26,8 @@ export class Grants {
   vms = NONE;
   /** Called after {@link vms} or {@link ipv6Prefix} has changed. */
   changed: (() => void) | undefined;
+  /** Called for each port whose {@link roleOf} has changed. */
+  roleChanged: ((port: number) => void) | undefined;
   #ipv6Prefix: Prefix | undefined;
   readonly #bridge: Bridge;
   readonly #tables: Pick<GuardTables, "put">;
@@ -90,9 +92,13 @@ export class Grants {
     if (textOf(vms) === textOf(this.vms)) return;
     const { elements, roles } = grantElements(vms);
     this.#tables.put("grants", elements);
-    for (const port of [...roles.keys(), ...this.#roles.keys()])
-      if (roles.get(port) !== this.#roles.get(port)) table.changed.ports.add(port);
+    const before = this.#roles;
     [this.vms, this.#roles] = [vms, roles];
+    for (const port of new Set([...roles.keys(), ...before.keys()])) {
+      if (roles.get(port) === before.get(port)) continue;
+      table.changed.ports.add(port);
+      this.roleChanged?.(port);
+    }
     this.changed?.();
   }
 }

@@ -26,6 +26,8 @@ const addressSets = (family: 4 | 6) => {
     free: { ...common, set: `free${family}` },
     /** The addresses that have the node's default. */
     usual: { ...common, set: `usual${family}` },
+    /** The own addresses of VMs that share a floating address. */
+    partners: { ...common, set: `partners${family}` },
     /** The addresses of all restricted VMs. A VM with an address from CNI may use any MAC. */
     diverted: { ...common, ...DIVERT_TABLE, set: `diverted${family}` },
   } as const satisfies Record<string, PolicySet>;

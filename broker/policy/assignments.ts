@@ -17,7 +17,13 @@ import {
 import { CLOSED, OPEN, restricts } from "#core/policy/policy.ts";
 import type { Millis } from "#core/time.ts";
 import type { Bridge } from "#broker/bridge/bridge.ts";
-import { type Standing, addressElements, macElements, portElements } from "./elements.ts";
+import {
+  type Standing,
+  addressElements,
+  macElements,
+  partnerElements,
+  portElement,
+} from "./elements.ts";
 import { Relatives } from "./relatives.ts";
 import { policySets } from "#broker/node/policy-sets.ts";
 import type { PolicyTables } from "./tables.ts";
@@ -181,13 +187,19 @@ export class Assignments {
     const link = links.get(this.#relatives.portOf(mac) ?? 0);
     tables.put(mac, [
       ...macElements(mac, standing),
-      ...(link && standing.isRestricted ? portElements(link.name, isPartner(link.index)) : []),
+      ...(link && standing.isRestricted ? [portElement(link.name)] : []),
+      ...(link && isPartner(link.index)
+        ? partnerElements(
+            link.name,
+            leases.flatMap(({ ip }) => this.#withTwin(ip)),
+          )
+        : []),
     ]);
     return own;
   }
 
   #putAddress(ip: Ip): void {
-    const { bridge, tables, ipv6Prefix, outdated } = this.#options;
+    const { bridge, tables, outdated } = this.#options;
     const lease = bridge.options.ledger.lease(ip);
     if (lease?.state !== "leased") {
       this.unnamed.delete(ip);
@@ -200,16 +212,19 @@ export class Assignments {
     if (isUnnamed) this.unnamed.set(ip, this.unnamed.get(ip) ?? bridge.options.now());
     else this.unnamed.delete(ip);
     const standing = this.#standingOf(own, isPodLease(lease), isUnnamed);
-    const prefix = ipFamily(ip) === 4 ? ipv6Prefix() : undefined;
-    const both = prefix === undefined ? [ip] : [ip, twinOf(prefix, ip)];
     tables.put(
       ip,
-      both.flatMap((one) => addressElements(one, standing)),
+      this.#withTwin(ip).flatMap((one) => addressElements(one, standing)),
     );
     if (standing.isRestricted && this.addresses.get(ip) === false) this.newlyRestricted.add(ip);
     this.addresses.set(ip, standing.isRestricted);
     if (own !== lease.policy) this.unkept.add(ip);
     if (this.unkept.has(ip) || this.newlyRestricted.has(ip)) outdated();
+  }
+
+  #withTwin(ip: Ip): readonly Ip[] {
+    const prefix = ipFamily(ip) === 4 ? this.#options.ipv6Prefix() : undefined;
+    return prefix === undefined ? [ip] : [ip, twinOf(prefix, ip)];
   }
 
   #putPort(port: number): void {
@@ -228,7 +243,7 @@ export class Assignments {
       (lease) =>
         this.#standingOf(this.ownPolicy(lease), false, this.unnamed.has(lease.ip)).isRestricted,
     );
-    tables.put(port, isRestricted ? portElements(link.name, false) : []);
+    tables.put(port, isRestricted ? [portElement(link.name)] : []);
     if (leases.length > 0) for (const mac of table.macsOn(port)) this.#putMac(mac);
   }
 

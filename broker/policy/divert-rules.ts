@@ -2,7 +2,7 @@
 
 import { formatPrefix } from "#core/address/prefix.ts";
 import { chain, hook } from "#broker/node/rule-text.ts";
-import { DISCOVERY, FAMILIES, type PolicyRules, TO_ROUTER, within } from "./rule-parts.ts";
+import { DISCOVERY, FAMILIES, type PolicyRules, TO_ROUTER, VRRP, within } from "./rule-parts.ts";
 
 /** They run after the guards, and before br_netfilter. */
 export function divertChains(rules: PolicyRules): readonly string[] {
@@ -31,6 +31,7 @@ export function divertChains(rules: PolicyRules): readonly string[] {
     chain("unknown_mac", [`${TO_ROUTER} return`, "udp dport 547 return", "counter drop"]),
     chain("divert", [
       `${DISCOVERY} accept`,
+      `iifname @partners ${VRRP} accept`,
       // The node would route these packets past the router VM.
       ...within(behindRouters, 4).flatMap((routed) =>
         within(subnets, 4).map(
@@ -52,7 +53,7 @@ export function divertChains(rules: PolicyRules): readonly string[] {
       "ether type arp accept",
       `${DISCOVERY} accept`,
       // Without VRRP, each partner would take the floating address.
-      "iifname @partners oifname @partners ip protocol 112 accept",
+      `iifname @partners oifname @partners ${VRRP} accept`,
       "counter drop",
     ]),
     // The inet table cannot tell which VM has an IPv6 address that the node did not give.

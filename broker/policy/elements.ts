@@ -29,8 +29,10 @@ export function macElements(mac: Mac, { own, isRestricted }: Standing): PolicyEl
 }
 
 /** For the port of a restricted VM. */
-export const portElements = (name: string, isPartner: boolean): PolicyElement[] =>
-  (isPartner ? [policySets.ports, policySets.partners] : [policySets.ports]).map((set) => ({
-    set,
-    key: name,
-  }));
+export const portElement = (name: string): PolicyElement => ({ set: policySets.ports, key: name });
+
+/** For a VM that shares a floating address. An open one needs them too, because its partner may be restricted. */
+export const partnerElements = (port: string, ips: readonly Ip[]): PolicyElement[] => [
+  { set: policySets.partners, key: port },
+  ...ips.map((ip) => ({ set: ADDRESS_SETS[ipFamily(ip)].partners, key: ip })),
+];

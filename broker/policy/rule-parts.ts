@@ -30,6 +30,8 @@ export const FAMILIES = [
   { family: 6, ip: "ip6" },
 ] as const;
 export const DISCOVERY = "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } ip6 hoplimit 255";
+/** keepalived may wrap VRRP in AH. */
+export const VRRP = "meta l4proto { 51, 112 }";
 export const TO_ROUTER =
   "icmpv6 type { nd-router-solicit, nd-neighbor-solicit, nd-neighbor-advert }";
 

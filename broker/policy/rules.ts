@@ -12,7 +12,7 @@ import {
   resolverGuards,
 } from "./domain-rules.ts";
 import { inboundRules, outboundRules } from "./entry-rules.ts";
-import { DISCOVERY, FAMILIES, type PolicyRules, TO_ROUTER, within } from "./rule-parts.ts";
+import { DISCOVERY, FAMILIES, type PolicyRules, TO_ROUTER, VRRP, within } from "./rule-parts.ts";
 
 const ICMP_ERROR = "ct state related meta l4proto { icmp, ipv6-icmp }";
 const NOT_UNICAST = "meta pkttype { broadcast, multicast }";
@@ -34,7 +34,16 @@ export function policyChains(rules: PolicyRules): readonly string[] {
       // br_netfilter shows bridged frames here. The bridge table judges these.
       `${NOT_UNICAST} accept`,
       `${DISCOVERY} accept`,
+      `${VRRP} jump between_partners`,
       "goto sender",
+    ]),
+    // Without VRRP, each partner would take the floating address.
+    chain("between_partners", [
+      ...FAMILIES.map(
+        ({ family, ip }) => `${ip} saddr @partners${family} ${ip} daddr @partners${family} accept`,
+      ),
+      // With its full hop limit, the packet was bridged, and the bridge table has judged it.
+      "ip6 saddr fe80::/10 ip6 hoplimit 255 accept",
     ]),
     chain("input", [
       hook("input", -5),
@@ -101,8 +110,8 @@ function chainsOf(rules: PolicyRules, name: string, policy: Policy): readonly st
     `counter name "${counterOf(name)}"`,
     // The kernel may send a reset for a link-local address through another interface.
     "ip6 saddr fe80::/10 reject with icmpv6 type admin-prohibited",
-    // br_netfilter would send the reset of a packet that it bridges without undoing NAT.
-    `ct state new ct status dnat oifname "${rules.bridge}" reject with icmpx type admin-prohibited`,
+    // br_netfilter would send the reset of a packet from the bridge without undoing NAT.
+    `ct state new ct status dnat iifname "${rules.bridge}" reject with icmpx type admin-prohibited`,
     "meta l4proto tcp reject with tcp reset",
     "reject with icmpx type admin-prohibited",
   ];

@@ -60,6 +60,9 @@ export function wirePolicyController(
     assignments.reload();
   });
   guards.ports.watch((mac) => assignments.followMac(mac));
+  guards.grants.roleChanged = (port) => {
+    for (const mac of bridge.table.macsOn(port)) assignments.followMac(mac);
+  };
   bridge.links.watch((port) => {
     assignments.followPort(port);
     if (port === bridge.links.bridge?.index) controller.touch();
