@@ -26,12 +26,12 @@ async function openNode(stack: AsyncDisposableStack, env: Record<string, string>
     broker,
     vms,
     tables: () => sh(node, "nft list tables"),
-    async run(build: string) {
+    run: async (build: string) => {
       if (broker.ended() === undefined) await broker.stop();
       await node.install(build);
       await broker.start();
     },
-    async attach(name: string, flags = "") {
+    attach: async (name: string, flags = "") => {
       const namespace = stack.use(await namespaces(name))[name]!;
       await sh(node, `ip link add v-${name} type veth peer name eth0 netns ${namespace.name}`);
       const { ip, mac, gateway } = await node.json(`vm attach ${name} --port v-${name}${flags}`);
@@ -80,7 +80,7 @@ test("going back to 0.3.0 opens no VM silently", async () => {
   await run(old);
   expect(await tables()).not.toContain("cocoon-net-policy");
   expect(await node.json("leases")).toMatchObject(
-    [ip, job.ip, web.ip].toSorted().map((one) => ({ ip: one, state: "leased" })),
+    [ip, job.ip, web.ip].map((one) => ({ ip: one, state: "leased" })),
   );
   await getsOut(job);
   await getsOut(await node.addPod("new"));
