@@ -128,14 +128,15 @@ test("a reload changes the policies, and a policy that vanishes is closed", asyn
   await site.reload({});
   await becomes(() => reach(other), ["answered", "answered"]);
   expect(await reach(vm)).toEqual(["refused", "refused"]);
-  expect(await site.problems()).toMatchObject([
+  // The kernel applies the rules before nft returns to the broker.
+  await expect.poll(site.problems).toMatchObject([
     { what: "these VMs are closed: vm2", why: "their policy build is not defined" },
   ]);
   const vms = JSON.parse(await site.node.cocoonNet("vm", "list", "-o", "json"));
   expect(vms).toMatchObject([{ policy: "build", policyInForce: "closed" }]);
   await site.reload(BUILD);
   await becomes(() => reach(vm), RESTRICTED);
-  expect(await site.problems()).toEqual([]);
+  await expect.poll(site.problems).toEqual([]);
   await site.node.broker.stop();
   await site.node.cocoonNet("teardown", "--yes", "--force");
   expect(await tables(site)).not.toContain("cocoon-net");
