@@ -167,7 +167,8 @@ test("the guards follow the prefix of a running node, and a lease's twin ends wi
   await setPrefix(PREFIX);
   await passes(["short"]);
   await setPrefix(undefined);
-  await passes(Object.keys(frames));
+  // The broker refuses packets from the old prefix.
+  await passes(["long", "advertisement"]);
   expect(await run(node, "nft list ruleset")).not.toContain("ipv6_addr");
   await setPrefix("fd00:95::/112");
   await passes(["long"]);

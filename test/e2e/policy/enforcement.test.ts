@@ -129,9 +129,11 @@ test("a reload changes the policies, and a policy that vanishes is closed", asyn
   await becomes(() => reach(other), ["answered", "answered"]);
   expect(await reach(vm)).toEqual(["refused", "refused"]);
   // The kernel applies the rules before nft returns to the broker.
-  await expect.poll(site.problems).toMatchObject([
-    { what: "these VMs are closed: vm2", why: "their policy build is not defined" },
-  ]);
+  await expect
+    .poll(site.problems)
+    .toMatchObject([
+      { what: "these VMs are closed: vm2", why: "their policy build is not defined" },
+    ]);
   const vms = JSON.parse(await site.node.cocoonNet("vm", "list", "-o", "json"));
   expect(vms).toMatchObject([{ policy: "build", policyInForce: "closed" }]);
   await site.reload(BUILD);
