@@ -1,4 +1,4 @@
-// The IPv6 addresses among the DNS servers that guests are told.
+// The IPv6 addresses among the DNS servers that guests receive.
 
 import { type Ip, ipFamily, parseIp } from "#core/address/address.ts";
 import { HOST_RESOLVERS } from "#core/dhcp-values.ts";

@@ -14,14 +14,14 @@ test("a node has no policy by default", async () => {
 
 test("the file and the variable give the same policies", async () => {
   const policies = {
-    build: { out: ["pypi.org tcp/443", "203.0.113.0/24 tcp/443"], in: ["10.0.0.0/8 tcp/22"] },
+    build: { out: ["example.org tcp/443", "203.0.113.0/24 tcp/443"], in: ["10.0.0.0/8 tcp/22"] },
     "007": { out: [], in: [] },
     one: { out: ["dns"], in: [] },
   };
   const file = `vm-policy: 007
 policies:
   build:
-    out: [pypi.org tcp/443, 203.0.113.0/24 tcp/443]
+    out: [example.org tcp/443, 203.0.113.0/24 tcp/443]
     in:
       - 10.0.0.0/8 tcp/22
   007:
@@ -35,7 +35,7 @@ policies:
 test.each([
   ["10.0.0.1", "10.0.0.1"],
   ["10.0.0.1/32 443", "10.0.0.1 tcp/443"],
-  [" PyPI.org.  TCP 443 ", "pypi.org tcp/443"],
+  [" Example.org.  TCP 443 ", "example.org tcp/443"],
   ["10.0.0.5 - 10.0.0.9 53/udp", "10.0.0.5-10.0.0.9 udp/53"],
   ["10.0.0.0-10.0.0.255 udp:5000-5010", "10.0.0.0/24 udp/5000-5010"],
   ["2001:DB8:0::/32 icmp", "2001:db8::/32 icmp"],
@@ -52,14 +52,14 @@ test.each([
   ["10.0.0.256", "is not an entry"],
   ["any", "is not an entry"],
   ["tcp/443", "is not an entry"],
-  ["https://pypi.org", "is not an entry"],
+  ["https://example.org", "is not an entry"],
   ["a.org/#/1.1.1.1", "is not an entry"],
-  ["*.pypi.org", "includes its subdomains"],
-  ["pypi.org:443", "write pypi.org tcp/443"],
-  ["pypi.org tcp/80 tcp/443", "one protocol or port"],
-  ["pypi.org sctp", "one protocol or port"],
-  ["pypi.org tcp/0", "from 1 to 65535"],
-  ["pypi.org tcp/443-80", "the lower one first"],
+  ["*.example.org", "includes its subdomains"],
+  ["example.org:443", "write example.org tcp/443"],
+  ["example.org tcp/80 tcp/443", "one protocol or port"],
+  ["example.org sctp", "one protocol or port"],
+  ["example.org tcp/0", "from 1 to 65535"],
+  ["example.org tcp/443-80", "the lower one first"],
   ["10.0.0.1 icmp/8", "ICMP has none"],
 ])("the entry %j is refused", async (written, why) => {
   await expect(outOf(written)).rejects.toThrow(why);
@@ -71,8 +71,8 @@ test.each([
   ["policies: {'a b': {}}", "needs a name"],
   ["policies: {a: [dns]}", "is not a map"],
   ["policies: {a: {egress: [dns]}}", "the only keys are out and in"],
-  ["policies: {a: {in: [pypi.org]}}", "can only be destinations"],
-  ["policies: {a: {out: [pypi.org tcp/80,443]}}", '"443" in out'],
+  ["policies: {a: {in: [example.org]}}", "can only be destinations"],
+  ["policies: {a: {out: [example.org tcp/80,443]}}", '"443" in out'],
   ["vm-policy: constructor", 'no policy is named "constructor"'],
 ])("%s is refused", async (file, why) => {
   await expect(load(file)).rejects.toThrow(why);
