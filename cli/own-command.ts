@@ -31,6 +31,7 @@ function flagsOf(config: Config, command: CommandWithSettings): readonly string[
   const own = config.configFile === DEFAULT_CONFIG_FILE ? [] : ["--config", config.configFile];
   const given = Object.entries<Setting>(settings).flatMap(([key, { flag, usedBy }]) => {
     const name = key as SettingName;
+    if (name === "policies") return [];
     const isGiven = config.sources[name] === "flag" && usedBy.includes(command);
     return isGiven && flag !== undefined ? [`--${flag}=${String(config[name])}`] : [];
   });
