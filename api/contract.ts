@@ -242,7 +242,7 @@ export type LabelAnswer = z.infer<typeof labelAnswer>;
 export const fsckRequest = z.object({ repair: z.optional(z.boolean()) });
 
 export const difference = z.object({
-  /** One of the closed set in docs/errors.md. */
+  /** One of the closed set in docs/reference/errors.md. */
   kind: z.string(),
   /** The address or file that it is about. */
   about: z.string(),

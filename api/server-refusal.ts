@@ -21,7 +21,7 @@ interface Meaning {
 
 const CORRECT_IT: Meaning = {
   code: "invalid-request",
-  hint: "correct what the message names; docs/api.md has every field",
+  hint: "correct what the message names; docs/reference/api.md has every field",
 };
 const IN_USE: Meaning = {
   code: "object-in-use",

@@ -1,4 +1,4 @@
-// How a command ends: one number for each kind of outcome (docs/cli.md).
+// How a command ends: one number for each kind of outcome (docs/reference/cli.md).
 
 import type { ErrorCode } from "#core/errors.ts";
 

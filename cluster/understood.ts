@@ -15,6 +15,6 @@ export function understood<Value>(
   const found = read(entry.value);
   if ("value" in found) return found.value;
   throw new BrokerError("store-refused", `${keys.shown(entry.key)} is invalid: ${found.fault}`, {
-    hint: "correct or delete the entry (docs/store-reference.md lists the keys)",
+    hint: "correct or delete the entry (docs/reference/store.md lists the keys)",
   });
 }

@@ -49,7 +49,7 @@ export async function readConfigFile(
     const error = new BrokerError("invalid-config", `config file ${path}: unknown key ${key}`, {
       hint:
         nearest === undefined
-          ? "remove it; docs/config.md lists every key"
+          ? "remove it; docs/reference/config.md lists every key"
           : `did you mean ${nearest}?`,
     });
     if (onProblem === undefined) throw error;

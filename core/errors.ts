@@ -1,4 +1,4 @@
-// The closed set of errors: every failure that leaves the product carries one of these codes (docs/errors.md).
+// The closed set of errors: every failure that leaves the product carries one of these codes (docs/reference/errors.md).
 
 export const errorCodes = [
   "invalid-config",

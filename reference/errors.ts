@@ -178,6 +178,6 @@ ${table(
     words.meaning,
     "mending" in words
       ? words.mending
-      : "nothing: see [troubleshooting](troubleshooting.md#fsck-reports-a-difference)",
+      : "nothing: see [troubleshooting](../troubleshooting.md#fsck-reports-a-difference)",
   ]),
 )}`;

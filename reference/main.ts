@@ -1,4 +1,4 @@
-// Writes every generated page in docs/: npm run docs
+// Writes every generated page in docs/reference/: npm run docs
 
 import { writeFileSync } from "node:fs";
 import { apiReference } from "#serve/http/api-reference.ts";
@@ -25,4 +25,4 @@ export const referencePages = async (): Promise<Readonly<Record<string, string>>
 
 if (import.meta.main)
   for (const [name, text] of Object.entries(await referencePages()))
-    writeFileSync(new URL(`../docs/${name}`, import.meta.url), text, { mode: 0o644 });
+    writeFileSync(new URL(`../docs/reference/${name}`, import.meta.url), text, { mode: 0o644 });

@@ -28,7 +28,7 @@ const MEANINGS: Readonly<Record<RouteName, string>> = {
   removeVm: "Removes a VM's record and its reservations.",
   releaseVm: "Ends a VM's DHCP leases, as `vm release` does.",
   attachVm:
-    "[Attaches](reference/attach.md) the port to the VM, as `vm attach` does. The body is optional. Refuses unknown keys.",
+    "[Attaches](attach.md) the port to the VM, as `vm attach` does. The body is optional. Refuses unknown keys.",
   detachVmPort: "Takes the port off the bridge and ends its lease. Returns `{name, released}`.",
   detachVm: "The same for all ports of the VM, as `vm detach` does.",
   events:

@@ -35,7 +35,7 @@ export function configCommand(context: Context): Command {
     if (config === undefined || errors.length > 0)
       throw new BrokerError("invalid-config", `${file} is not valid`, {
         details: errors.map(inWords).join("\n  "),
-        hint: "correct the file; docs/config.md lists every key",
+        hint: "correct the file; docs/reference/config.md lists every key",
         cause: errors[0],
       });
     const merged = await loadConfig({ flags: { config: named } });

@@ -20,7 +20,7 @@ export function fsckCommand(context: Context): Command {
     .addOption(outputOption());
   addSettings(command, "fsck").addHelpText(
     "after",
-    "\nExamples:\n  cocoon-net fsck\n  cocoon-net fsck --repair\n  cocoon-net fsck --output json | jq '.differences[] | select(.mended | not)'\n\nWithout a running broker fsck reads the broker's files and changes nothing.\nExits with 7 if a difference remains. docs/errors.md lists the kinds of difference.",
+    "\nExamples:\n  cocoon-net fsck\n  cocoon-net fsck --repair\n  cocoon-net fsck --output json | jq '.differences[] | select(.mended | not)'\n\nWithout a running broker fsck reads the broker's files and changes nothing.\nExits with 7 if a difference remains. docs/reference/errors.md lists the kinds of difference.",
   );
   return command.action(async () => {
     const config = await context.config(command);

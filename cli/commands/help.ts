@@ -12,7 +12,7 @@ declare const BUILD_COMMIT: string | undefined;
 const COMMIT = typeof BUILD_COMMIT === "string" ? BUILD_COMMIT : "unknown";
 
 const FULL_HELP_END =
-  "\nExamples:\n  cocoon-net adopt --platform local --subnet 10.77.100.0/24 --manage-iptables\n  cocoon-net daemon\n  cocoon-net status\n\nExit codes: 0 done, 1 failed, 2 wrong usage or settings, 3 broker not running,\n4 not found, 5 refused, 6 not permitted, 7 a check found problems,\n8 fewer addresses than requested, 9 no usable pool (docs/cli.md)";
+  "\nExamples:\n  cocoon-net adopt --platform local --subnet 10.77.100.0/24 --manage-iptables\n  cocoon-net daemon\n  cocoon-net status\n\nExit codes: 0 done, 1 failed, 2 wrong usage or settings, 3 broker not running,\n4 not found, 5 refused, 6 not permitted, 7 a check found problems,\n8 fewer addresses than requested, 9 no usable pool (docs/reference/cli.md)";
 
 export function helpCommand(): Command {
   const command = new Command("help")

@@ -17,7 +17,7 @@ export const STORE_PROBLEMS = {
   "cluster/invalid": {
     severity: "problem",
     why: "{count} entries are invalid: {entries}",
-    advice: "correct or delete them; docs/store-reference.md says what belongs there",
+    advice: "correct or delete them; docs/reference/store.md says what belongs there",
   },
   space: { why: "the store uses {percent} % of its quota of {quota} MiB", advice: "{hint}" },
   "rights/read-only": {
@@ -26,7 +26,7 @@ export const STORE_PROBLEMS = {
   },
   "rights/etcd": {
     why: "any client that reaches this etcd can change every node's entries",
-    advice: "turn on authentication, with the roles in docs/store-reference.md",
+    advice: "turn on authentication, with the roles in docs/reference/store.md",
   },
   "rights/redis": {
     why: "Redis has no rights on single fields: any user that may write can change every node's entries",

@@ -1,4 +1,4 @@
-// Writes docs/api.md from the schemas of what is served: node serve/http/api-reference.ts
+// Writes docs/reference/api.md from the schemas of what is served: node serve/http/api-reference.ts
 
 import { writeFileSync } from "node:fs";
 import * as z from "zod/mini";
@@ -22,7 +22,7 @@ export const apiReference = (): string => `# Kinds and fields
 
 <!-- Generated from core/ipam/kinds by \`node serve/http/api-reference.ts\`; do not edit. -->
 
-The objects of \`cocoon-net serve\`. [pools.md](pools.md) has examples. \`kubectl explain ippool.spec\` shows the same descriptions. Server-side apply replaces each list as a whole, except \`metadata.finalizers\`.
+The objects of \`cocoon-net serve\`. [pools.md](../pools.md) has examples. \`kubectl explain ippool.spec\` shows the same descriptions. Server-side apply replaces each list as a whole, except \`metadata.finalizers\`.
 ${resources.map(section).join("")}`;
 
 function section(resource: Resource): string {
@@ -73,4 +73,4 @@ function valueOf(schema: Schema): string {
   return isBounded ? `${type} from ${minimum} to ${maximum}` : type;
 }
 
-if (import.meta.main) writeFileSync(new URL("../../docs/api.md", import.meta.url), apiReference());
+if (import.meta.main) writeFileSync(new URL("../../docs/reference/api.md", import.meta.url), apiReference());

@@ -32,7 +32,7 @@ test("an unknown variable causes a warning without its value, and the command su
   expect([code, JSON.parse(stdout).valid]).toEqual([0, true]);
   expect(stderr.trimEnd().split("\n")).toEqual([
     'warning: unknown variable "COCOON_NET_BRIGDE" is ignored; did you mean COCOON_NET_BRIDGE?',
-    'warning: unknown variable "COCOON_NET_DRY_RUN" is ignored; docs/config.md lists every variable',
+    'warning: unknown variable "COCOON_NET_DRY_RUN" is ignored; docs/reference/config.md lists every variable',
     'warning: unknown variable "cocoon_net_dns" is ignored; did you mean COCOON_NET_DNS?',
   ]);
 });

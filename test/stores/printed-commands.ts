@@ -42,7 +42,7 @@ export const grantRoles = (
 ) =>
   withEtcdctl(
     member,
-    ...printed("store-reference.md", "Restrict access to etcd"),
+    ...printed("reference/store.md", "Restrict access to etcd"),
     ...Object.entries({ root: ["root"], ...users }).flatMap(([name, roles]) => [
       `etcdctl user add ${name}:secret`,
       ...roles.map((role) => `etcdctl user grant-role ${name} ${role}`),

@@ -1,4 +1,4 @@
-// The rights that docs/store-reference.md gives to each user are enough for what it does, and keep it from what it must not do.
+// The rights that docs/reference/store.md gives to each user are enough for what it does, and keep it from what it must not do.
 
 import { writeFile } from "node:fs/promises";
 import { expect, test } from "vitest";
@@ -83,7 +83,7 @@ test.concurrent("Redis", async () => {
   const password = `${folder.path}/password`;
   await writeFile(password, "PASSWORD\n");
   expect(
-    await withRedisCli(redis, ...printed("store-reference.md", "Restrict access to Redis")),
+    await withRedisCli(redis, ...printed("reference/store.md", "Restrict access to Redis")),
   ).toBe("OK\nOK\n");
   expect(
     await redis.command("ACL", "DRYRUN", "cocoon-reader", "CONFIG", "SET", "appendonly", "no"),
@@ -96,7 +96,7 @@ test.concurrent("Redis", async () => {
   await joinAndLease(node);
   await expectReader(as("cocoon-reader"));
   expect(
-    JSON.parse(await withRedisCli(redis, ...printed("store-reference.md", "Keys"))),
+    JSON.parse(await withRedisCli(redis, ...printed("reference/store.md", "Keys"))),
   ).toMatchObject({
     parentCIDRs: ["10.1.0.0/16"],
   });

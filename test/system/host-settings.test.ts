@@ -91,7 +91,7 @@ it.each(["nft", "legacy"])(
 );
 
 it("the manual lists every sysctl that a node may set", () => {
-  const page = readFileSync("docs/host-settings.md", "utf8");
+  const page = readFileSync("docs/reference/host-settings.md", "utf8");
   const { sysctls, bridgeSysctls } = desiredNode({
     ...network,
     secondaryNics: ["eth1"],

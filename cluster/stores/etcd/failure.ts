@@ -25,7 +25,7 @@ const NEVER_SENT =
 
 const HINTS: Partial<Record<status, string>> = {
   [status.PERMISSION_DENIED]:
-    "use a user whose role has readwrite on the store's prefix, without a slash at its end (docs/store-reference.md)",
+    "use a user whose role has readwrite on the store's prefix, without a slash at its end (docs/reference/store.md)",
   [status.RESOURCE_EXHAUSTED]:
     "compact and defragment etcd or raise its quota, then run: etcdctl alarm disarm",
   [status.INVALID_ARGUMENT]: "check user= and password-file= of the store's address",

@@ -111,6 +111,6 @@ function serverOf(text: string, usual: number): Server {
 
 function refuse(why: string): never {
   throw new BrokerError("invalid-config", `the store's address ${why}`, {
-    hint: "correct --store (docs/config.md)",
+    hint: "correct --store (docs/reference/config.md)",
   });
 }
