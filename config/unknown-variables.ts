@@ -21,7 +21,9 @@ export function unknownVariableWarnings(
     .map((name) => {
       const nearest = closestMatch(name.toUpperCase(), known, { maxDistance: MAX_TYPOS });
       const hint =
-        nearest === undefined ? "docs/reference/config.md lists every variable" : `did you mean ${nearest}?`;
+        nearest === undefined
+          ? "docs/reference/config.md lists every variable"
+          : `did you mean ${nearest}?`;
       return `warning: unknown variable ${JSON.stringify(name)} is ignored; ${hint}\n`;
     })
     .join("");

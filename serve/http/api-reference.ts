@@ -73,4 +73,5 @@ function valueOf(schema: Schema): string {
   return isBounded ? `${type} from ${minimum} to ${maximum}` : type;
 }
 
-if (import.meta.main) writeFileSync(new URL("../../docs/reference/api.md", import.meta.url), apiReference());
+if (import.meta.main)
+  writeFileSync(new URL("../../docs/reference/api.md", import.meta.url), apiReference());

@@ -9,7 +9,9 @@ import { referencePages } from "#reference/main.ts";
 test.each(Object.entries(await referencePages()))(
   "docs/reference/%s is current (npm run docs)",
   (name, text) => {
-    expect(readFileSync(new URL(`../../docs/reference/${name}`, import.meta.url), "utf8")).toBe(text);
+    expect(readFileSync(new URL(`../../docs/reference/${name}`, import.meta.url), "utf8")).toBe(
+      text,
+    );
   },
 );
 

@@ -15,7 +15,7 @@ test("the command prints the version, and the commit in JSON", async () => {
 });
 
 test("manifests, manual and changelog name this version", () => {
-  const named = globSync("{README.md,docs/*.md,deploy/**}")
+  const named = globSync("{README.md,docs/*.md,docs/reference/*.md,deploy/**}")
     .filter((path) => statSync(path).isFile())
     .flatMap((path) =>
       [
