@@ -2,14 +2,14 @@
 
 import { ipToNumber } from "#core/address/address.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
-import type { Change } from "#core/ledger/record.ts";
+import { type Change, metaKey } from "#core/ledger/record.ts";
 import { runs } from "#core/space/pool.ts";
 import { MINUTE, SECOND } from "#core/time.ts";
 import { problemOf } from "#core/problems/table.ts";
 import { RETRIES } from "#core/problems/row.ts";
 import type { Health } from "#broker/telemetry/health.ts";
 import { SetupParts } from "#cluster/takeover/setup-parts.ts";
-import { setupChanges } from "#cluster/takeover/stored-setup.ts";
+import { setupChanges, withPolicyGuard } from "#cluster/takeover/stored-setup.ts";
 import type { Config } from "#config/load.ts";
 import { RECORD_PARTS, readNodeSetup } from "#config/node-parts.ts";
 import type { PoolFile } from "#state/pool-file.ts";
@@ -36,6 +36,11 @@ const isCopied = (change: Change): boolean =>
     ? RECORD_PARTS[change.record.kind] === "copied"
     : change.key.startsWith("cursor reserved:");
 
+const marksPolicies = (change: Change): boolean =>
+  change.op === "put"
+    ? change.record.kind === "meta" && change.record.meta.name === "policies"
+    : change.key === metaKey("policies");
+
 export function copySetup({ served, services, health }: SetupSource, storeLink: StoreLink): void {
   const parts = new SetupParts();
   const publisher = storeLink.publish({
@@ -52,9 +57,12 @@ export function copySetup({ served, services, health }: SetupSource, storeLink: 
     async keys({ central, member }) {
       const { config, recorded } = served;
       const { ips } = holdingsOf(recorded).first;
+      const setup = await readNodeSetup(config, recorded);
+      const usesPolicies = services.ledger.meta("policies") !== undefined;
       const settings = {
         epoch: member.epoch,
-        ...(await readNodeSetup(config, recorded)),
+        ...setup,
+        choices: usesPolicies ? withPolicyGuard(setup.choices) : setup.choices,
         subnetSize: recorded.ips?.length,
         subnetRuns:
           ips &&
@@ -71,6 +79,6 @@ export function copySetup({ served, services, health }: SetupSource, storeLink: 
   });
   served.onChange(() => publisher.touch());
   services.onCommit((changes) => {
-    if (changes.some(isCopied)) publisher.touch();
+    if (changes.some(isCopied) || changes.some(marksPolicies)) publisher.touch();
   });
 }

@@ -31,6 +31,26 @@ const named = z.union([
   z.object({ removed: z.string() }),
 ]);
 
+/**
+ * Releases up to 0.3.0 would take over a node and open its restricted VMs. They refuse this entry among the drop ranges.
+ * A machine with drop ranges of its own prints it as a warning.
+ */
+const POLICY_GUARD = "the node's VMs have policies, which this release would open: upgrade first";
+
+type Choices = StoredSetup["choices"];
+
+/** For a node that uses policies. */
+export const withPolicyGuard = (choices: Choices): Choices => ({
+  ...choices,
+  dropCIDRs: [choices["dropCIDRs"] ?? [], POLICY_GUARD].flat(),
+});
+
+function withoutPolicyGuard(choices: Choices): Choices {
+  const ranges = choices["dropCIDRs"];
+  if (!Array.isArray(ranges)) return choices;
+  return { ...choices, dropCIDRs: ranges.filter((range) => range !== POLICY_GUARD) };
+}
+
 const partKeys = (keys: Keys, node: string): readonly string[] =>
   Array.from({ length: MAX_PARTS }, (_, part) => keys.setup(node, part));
 
@@ -64,5 +84,6 @@ export async function readSetup(
     if ("removed" in data) records.delete(data.removed);
     else records.set(nameOfRecord(data), record);
   }
-  return { ...read.value, records: [...records.values()] };
+  const choices = withoutPolicyGuard(read.value.choices);
+  return { ...read.value, choices, records: [...records.values()] };
 }
