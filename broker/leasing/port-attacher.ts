@@ -15,7 +15,7 @@ import {
   decideDeletedPorts,
   decideDetachVm,
 } from "#core/decide/vm-ports.ts";
-import { BrokerError } from "#core/errors.ts";
+import { BrokerError, inWords } from "#core/errors.ts";
 import { ownerInWords } from "#core/ledger/lease.ts";
 import { concernsLease, putVm } from "#core/ledger/record.ts";
 import type { VmPort, VmRecord } from "#core/ledger/vm-records.ts";
@@ -40,6 +40,7 @@ export interface PortAttacherOptions {
   readonly gate: Gate;
   readonly plugs: PortPlugs;
   readonly holders?: HolderSearch | undefined;
+  readonly warn: (message: string) => void;
   /** The lease time. */
   readonly seconds: () => number;
   readonly policies: {
@@ -117,8 +118,12 @@ export class PortAttacher {
       this.#plug(link);
       return { ...attached, portMtu: link.mtu };
     } catch (thrown) {
-      // The first error is the one to report. What stays ends with the port.
-      await this.#undo(request, link, before, leased).catch(() => undefined);
+      // The caller gets the first error.
+      await this.#undo(request, link, before, leased).catch((cause: unknown) =>
+        this.#options.warn(
+          `the failed attach of ${link.name} was not undone: ${inWords(cause)}; its lease and record end when the port is deleted`,
+        ),
+      );
       throw thrown;
     }
   }

@@ -41,6 +41,7 @@ export function wireVmPorts(
     holders,
     seconds,
     policies,
+    warn: (message) => telemetry.log.warn(message),
   });
   let dhcp = settings.current();
   settings.onChange((changed) => (dhcp = changed));

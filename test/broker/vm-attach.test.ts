@@ -30,8 +30,10 @@ async function attachingNode() {
   };
   const gate = { verdict: (): Verdict => ALLOCATE };
   const policies = { enforced: async () => undefined, routers: () => [] };
+  const undoWarnings: string[] = [];
   const ports = new PortAttacher({
     ...node,
+    warn: (message) => void undoWarnings.push(message),
     policies,
     pool: pool(),
     plugs,
@@ -44,6 +46,7 @@ async function attachingNode() {
     plugs,
     gate,
     ports,
+    undoWarnings,
     indexOf,
     attach(name: string, port: string, more: Partial<PortRequest> = {}) {
       if (indexOf(port) === 0) kernel.setOnBridge(kernel.addTap(port), false);
@@ -193,6 +196,15 @@ test.each(["the bridge refuses the port", "the node closes", "the commit fails"]
     expect(node.bridge.table.tiedMac(node.indexOf("tap"))).toBeUndefined();
   },
 );
+
+test("an undo that fails too is logged, and the caller gets the first error", async () => {
+  const node = await attachingNode();
+  vi.spyOn(node.plugs, "setMaster").mockImplementation((_link, master) => {
+    throw new Error(master ? "first" : "second");
+  });
+  await expect(node.attach("new", "tap")).rejects.toThrow("first");
+  expect(node.undoWarnings).toEqual([expect.stringMatching(/tap was not undone: second/)]);
+});
 
 test("a failed `detach` leaves the VM on the bridge", async () => {
   const node = await attachingNode();
