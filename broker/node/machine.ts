@@ -26,6 +26,8 @@ export interface NodeLink {
   readonly mac?: Mac | undefined;
   readonly master?: number | undefined;
   readonly alias: string;
+  /** The index of a veth's other end, in its namespace. */
+  readonly peerIndex?: number | undefined;
   /** Number of the namespace that a veth's other end is in; absent where that is ours. */
   readonly peerNamespace?: number | undefined;
   readonly addresses: readonly NodeAddress[];

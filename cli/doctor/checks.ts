@@ -3,6 +3,7 @@
 import { checkBroker, checkProblems } from "./broker-checks.ts";
 import { checkCluster } from "./cluster-checks.ts";
 import type { Finding } from "#core/problems/finding.ts";
+import { checkFrontBridges } from "./front-bridge-checks.ts";
 import {
   checkDhcpPort,
   checkGuestMacs,
@@ -41,6 +42,7 @@ const checks: readonly Check[] = [
   checkGuestMacs,
   checkOtherServers,
   checkBridge,
+  checkFrontBridges,
   checkDhcpPort,
   checkPlugins,
   checkDefaultNetwork,

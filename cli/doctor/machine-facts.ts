@@ -22,6 +22,7 @@ import {
   pathsToMoved,
   sampleGuests,
 } from "#broker/offline/firewall-drops.ts";
+import { type FrontBridgeFacts, gatherFrontBridges } from "#broker/offline/front-bridges.ts";
 import { goLeftovers } from "#broker/offline/go-leftovers.ts";
 import { type Config, searchPath } from "#config/load.ts";
 import { type DhcpListener, dhcpListeners } from "./dhcp-listeners.ts";
@@ -48,6 +49,7 @@ export interface MachineFacts {
   /** IPv4 addresses of the bridge as 10.88.100.1/24; undefined when there is no such link. */
   readonly bridgeAddresses: readonly string[] | undefined;
   readonly bridgePorts: readonly string[];
+  readonly frontBridges: FrontBridgeFacts;
   /** Who is bound to UDP port 67. */
   readonly dhcpListeners: readonly DhcpListener[];
   readonly plugins: readonly PluginFacts[];
@@ -129,6 +131,7 @@ export async function gatherFacts(
       : undefined,
     // Not a bridge, or none at all: no ports.
     bridgePorts: orUndefined(() => readdirSync(`/sys/class/net/${config.bridge}/brif`)) ?? [],
+    frontBridges: await gatherFrontBridges(config.bridge),
     dhcpListeners: listeners,
     plugins,
     networks,

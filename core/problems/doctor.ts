@@ -50,6 +50,19 @@ export const DOCTOR_PROBLEMS = {
     advice: "unless you will go back to it",
     run: "{command}",
   },
+  "front bridges/zone": {
+    severity: "problem",
+    what: "VMs behind another bridge cannot reach other hosts",
+    why: "br_netfilter tracks their connections on {bridges} first, so they are not masqueraded",
+    advice: "add this rule to the host's saved rules too",
+    run: "iptables -t raw -I PREROUTING -i {pattern} -j CT --zone 1",
+  },
+  "front bridges/arp": {
+    what: "VMs behind another bridge can bypass the guards and their policies",
+    why: "the host answers ARP for the gateway on {bridges}",
+    advice: "each new bridge of this kind needs the setting too",
+    run: "sysctl -w {settings}",
+  },
   "guest ports": { why: "nft is not installed: {risk}", run: INSTALL_NFT },
   "guest mac check": {
     why: "nft is not installed",

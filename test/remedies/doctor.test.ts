@@ -37,6 +37,28 @@ scenarios({
     await followRemedy(node, "go version", { from, mayRemove: /cni0/ });
   },
 
+  async "a bridge between a VM's tap and ours"() {
+    await using node = await stagedNode();
+    const findings = async () =>
+      JSON.parse((await node.tryCocoonNet(...DOCTOR.split(" "), "-o", "json")).stdout).filter(
+        ({ check }: { check: string }) => check === "front bridges",
+      );
+    await sh(
+      node,
+      `sysctl -w net.bridge.bridge-nf-call-iptables=1
+      iptables -t raw -I PREROUTING -i other+ -j CT --zone 2
+      ip link add fwbr1.0 up type bridge
+      ip link add fwpr1 up master cni0 type veth peer name fwln1
+      ip link set fwln1 up master fwbr1.0`,
+    );
+    expect(await findings()).toEqual([]);
+    await sh(node, "ip tuntap add tap1 mode tap; ip link set tap1 up master fwbr1.0");
+    expect(await followRemedy(node, "front bridges/zone", { from })).toContain("fwbr+");
+    await followRemedy(node, "front bridges/arp", { from });
+    expect(await findings()).toMatchObject([{ state: "ok" }]);
+    await node.expectUndisturbed();
+  },
+
   async "a node without a pool; a terminal gets a summary"() {
     await using idle = await idleNode();
     const { node } = idle;
