@@ -28,6 +28,6 @@ export async function openCentralStore(
   const load = Object.hasOwn(backends, scheme) ? backends[scheme] : undefined;
   if (load !== undefined) return (await load()).openBackend(address, surroundings);
   throw new BrokerError("invalid-config", "--store names an unknown kind of store", {
-    hint: `write an address that begins with ${Object.keys(backends).join(":, ")}: (docs/cluster.md)`,
+    hint: `write an address that begins with ${Object.keys(backends).join(":, ")}: (docs/reference/store.md)`,
   });
 }

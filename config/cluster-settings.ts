@@ -30,17 +30,17 @@ export const clusterSettings = {
   warmAddresses: setting("number", "warm-addresses", z._default(wholeNumber(1, 1_024), 6), {
     placeholder: "count",
     meaning:
-      "A node with --pool-size auto takes more addresses when fewer than this are available (docs/cluster.md).",
+      "A node with --pool-size auto takes more addresses when fewer than this are available (docs/growth.md).",
     usedBy: ["daemon"],
   }),
   reclaimer: setting("switch", "reclaimer", offByDefault, {
     meaning:
-      "Let this broker reclaim dead nodes' addresses. Two or three reclaimers in a cluster are enough (docs/node-failure.md).",
+      "Let this broker reclaim dead nodes' addresses. Two or three reclaimers in a cluster are enough (docs/reclaim.md).",
     usedBy: ["daemon"],
   }),
   rejoin: setting("switch", "rejoin", offByDefault, {
     meaning:
-      "Set the node up again with a new subnet if its subnet was reclaimed (docs/node-failure.md).",
+      "Set the node up again with a new subnet if its subnet was reclaimed (docs/reclaim.md).",
     usedBy: ["daemon"],
   }),
   follow: setting("switch", "follow", offByDefault, {

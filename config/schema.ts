@@ -64,7 +64,7 @@ export const settings = {
     fallback:
       "from pool.json, else 140 for init, 253 for adopt, the whole subnet for adopt --platform local",
     meaning:
-      "How many addresses of the subnet the node may lease. With auto, the pool grows on demand (docs/cluster.md).",
+      "How many addresses of the subnet the node may lease. With auto, the pool grows on demand (docs/growth.md).",
     usedBy: provisioning,
   }),
   gateway: setting("text", "gateway", z.optional(ipAddress), {
@@ -209,7 +209,7 @@ export const settings = {
   movable: setting("switch", "movable", offByDefault, {
     fallback: "from pool.json, else false",
     meaning:
-      "Makes each address an alias range of its own, at most 150 an interface, so that it can move to another node (GKE; docs/cluster.md).",
+      "Makes each address an alias range of its own, at most 150 an interface, so that it can move to another node (GKE; docs/migration.md).",
     usedBy: ["init", "takeover"],
   }),
   includeUntagged: setting("switch", "include-untagged", offByDefault, {

@@ -72,7 +72,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} and another machine hold the same addresses"
-          action: "On the node: cocoon-net status names the other machine; see docs/node-failure.md"
+          action: "On the node: cocoon-net status names the other machine; see docs/node-conflicts.md"
       - alert: CocoonNetStoreFilling
         expr: max(cocoon_net_warnings{about="store-space"}) == 1
         for: 1m

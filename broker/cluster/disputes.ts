@@ -137,6 +137,6 @@ export const overlapError = ({ prefix, node }: Block): BrokerError =>
     "address-unavailable",
     `${formatPrefix(prefix)} overlaps this node's addresses and is in use on another machine, ${node}`,
     {
-      hint: "if one of the two has added that block, remove it there with cocoon-net pool remove. Otherwise, on one of the two, stop the workloads and the broker, then run cocoon-net teardown, and init or adopt (docs/node-failure.md)",
+      hint: "if one of the two has added that block, remove it there with cocoon-net pool remove. Otherwise, on one of the two, stop the workloads and the broker, then run cocoon-net teardown, and init or adopt (docs/node-conflicts.md)",
     },
   );

@@ -65,7 +65,7 @@ const withSettings = (command: Command): Command =>
       .addOption(
         new Option(
           "--threshold <name=seconds,...>",
-          `waits for a silent node, such as alert=90s: ${Object.keys(USUAL_THRESHOLDS).join(", ")} (docs/node-failure.md)`,
+          `waits for a silent node, such as alert=90s: ${Object.keys(USUAL_THRESHOLDS).join(", ")} (docs/reference/node-failure.md)`,
         ).argParser(thresholdsOf),
       )
       .addOption(new Option("--dry-run", "print the plan, change nothing"))

@@ -136,7 +136,7 @@ export const HOST_PROBLEMS = {
     severity: "problem",
     what: "cocoon-net sets no route to {blocks}",
     why: "more than one node claims these addresses",
-    advice: "resolve the overlap (docs/node-failure.md)",
+    advice: "resolve the overlap (docs/node-conflicts.md)",
   },
   "peer-routes/host-network": {
     severity: "problem",

@@ -28,7 +28,7 @@ const table: FaultTable = [
   {
     kind: "limit",
     words: /QUOTA_EXCEEDED|quotaExceeded|limitExceeded/i,
-    hint: "raise the quota that the message names (docs/gke.md, limits), then run the command again",
+    hint: "raise the quota that the message names (docs/reference/gke.md, limits), then run the command again",
   },
   {
     kind: "in-use",

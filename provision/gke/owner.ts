@@ -26,7 +26,7 @@ export async function checkOwner(
   throw failure(
     "cloud-conflict",
     `${ranges.length === 1 ? ranges[0] : "a range"} is in use: ${owner}`,
-    "choose another --subnet; if that node is permanently gone, take the alias range from it (docs/gke.md, moving a range), then run the command again",
+    "choose another --subnet; if that node is permanently gone, take the alias range from it (docs/reference/gke.md, moving a range), then run the command again",
   );
 }
 

@@ -75,6 +75,6 @@ function find(options: CredentialOptions, signal: AbortSignal): Promise<Credenti
       );
     },
     machine: async () => (forbidsRole ? undefined : role(signal, roleName)),
-    hint: `set VOLCENGINE_ACCESS_KEY_ID and VOLCENGINE_SECRET_ACCESS_KEY, write them to ~/.volcengine/config.json (docs/volcengine.md), or ${forbidsRole ? "unset VOLCENGINE_ECS_METADATA_DISABLED to allow the instance's" : "give the instance a"} role`,
+    hint: `set VOLCENGINE_ACCESS_KEY_ID and VOLCENGINE_SECRET_ACCESS_KEY, write them to ~/.volcengine/config.json (docs/reference/volcengine.md), or ${forbidsRole ? "unset VOLCENGINE_ECS_METADATA_DISABLED to allow the instance's" : "give the instance a"} role`,
   });
 }

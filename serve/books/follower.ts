@@ -152,7 +152,7 @@ export class Follower implements AsyncDisposable {
     const { keys } = this.#central;
     this.#trouble(
       new BrokerError("store-refused", `${keys.shown(this.#key(key))} is invalid: ${fault}`, {
-        hint: "correct the entry, or delete it if its addresses are unused (docs/pools.md)",
+        hint: "correct the entry, or delete it if its addresses are unused (docs/pools-operate.md)",
       }),
     );
   }

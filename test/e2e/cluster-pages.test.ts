@@ -1,4 +1,4 @@
-// The commands of docs/cluster.md and docs/node-failure.md, as printed. Those for etcdctl and redis-cli run in test/stores.
+// The commands of the cluster guides, as printed. Those for etcdctl and redis-cli run in test/stores.
 
 import { rm, writeFile } from "node:fs/promises";
 import { expect, test } from "vitest";
@@ -9,12 +9,12 @@ import { inShell, printed } from "#test/stores/printed-commands.ts";
 
 test("a cluster is created and inspected, and a dead node is replaced and removed", async () => {
   await using idle = await idleNode({
-    pool: { ...poolFile("172.20.100.0/24"), nodeName: "node-7" },
+    pool: { ...poolFile("172.20.171.0/24"), nodeName: "node-1" },
   });
   const { node } = idle;
   const { namespace, env, folder } = node;
   await using store = await centralServers["etcd"]!({ namespace, ip: "127.0.0.1" });
-  Object.assign(env, { COCOON_NET_STORE: store.url, COCOON_NET_NODE_NAME: "node-7" });
+  Object.assign(env, { COCOON_NET_STORE: store.url, COCOON_NET_NODE_NAME: "node-1" });
   const follow = (...blocks: readonly string[]) =>
     namespace.exec(inShell(`cd ${folder}; PATH=${DIST}:$PATH`, ...blocks), { env });
   const nodes = async () => JSON.parse(await node.cocoonNet("nodes", "-o", "json"));
@@ -28,25 +28,27 @@ test("a cluster is created and inspected, and a dead node is replaced and remove
   await using old = await startBroker(node);
   await expect.poll(nodes).toHaveLength(3);
   expect(await follow(...printed("cluster.md", "Inspect the cluster"))).toContain(
-    "172.20.100.0/24 of node-7",
+    "172.20.171.0/24 of node-1",
   );
-  expect(await follow(...printed("node-failure.md", "Reclaim automatically"))).toContain(
+  expect(await follow(...printed("reclaim.md", "Turn reclaim on"))).toContain(
     "giveUp=600 fence=900",
   );
+  await follow(...printed("reclaim.md", "Pause it for maintenance"));
   await old.stop();
 
   await rm(node.paths.state, { recursive: true });
   await namespace.exec(["ip", "link", "del", node.bridge]);
   await follow(...printed("node-failure.md", "Replace a dead node"));
   await using replacement = await startBroker(node);
-  const [drain = "", forget = ""] = printed("node-failure.md", "Remove a node");
-  await follow(drain);
+  const removal = (heading: string) =>
+    printed("remove-node.md", heading).map((block) => block.replaceAll("node-2", "node-1"));
+  await follow(...removal("Drain the node"));
   expect((await nodes()).at(-1)).toMatchObject({
     epoch: 2,
     status: "Draining",
-    subnets: ["172.20.100.0/24"],
+    subnets: ["172.20.171.0/24"],
   });
   await replacement.stop();
-  await follow(forget);
+  await follow(...removal("Forget the node"));
   expect(await nodes()).toMatchObject([{ node: "n1" }, { node: "n2" }]);
 });

@@ -1,4 +1,4 @@
-// The unit with what docs/node-failure.md adds to it: a node on GKE whose subnet went to others is set up anew by its service, within what that may do.
+// The unit with what docs/reclaim.md adds to it: a node on GKE whose subnet went to others is set up anew by its service, within what that may do.
 
 import { readFileSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
@@ -18,10 +18,10 @@ import { parseUnit, withDropIn } from "#test/packaging/unit-file.ts";
 
 const CREDENTIALS = "/run/credentials/cocoon-net.service";
 const fileOf = (path: string) => readFileSync(resolve(import.meta.dirname, "../..", path), "utf8");
-const [, additions = ""] = /```ini\n(.*?)```/s.exec(fileOf("docs/node-failure.md")) ?? [];
+const [, additions = ""] = /```ini\n(.*?)```/s.exec(fileOf("docs/reclaim.md")) ?? [];
 const unit = withDropIn(parseUnit(fileOf("packaging/cocoon-net.service")), parseUnit(additions));
 const service = unit.get("Service") ?? new Map<string, string[]>();
-/** As docs/node-failure.md says: `daemon` in the place of `daemon --standby`. */
+/** As docs/reclaim.md says: `daemon` in the place of `daemon --standby`. */
 const command = (service.get("ExecStart")?.at(-1) ?? "").replace(" --standby", "").split(" ");
 
 interface SeenNode {

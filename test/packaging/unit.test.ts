@@ -34,11 +34,11 @@ describe("cocoon-net.service", () => {
     expect(await verify(unit)).toContain("NoMorePrivileges");
   });
 
-  test("is accepted with what docs/node-failure.md adds to it for a standby, and a misspelt addition is not", async () => {
+  test("is accepted with what docs/reclaim.md adds to it for a standby, and a misspelt addition is not", async () => {
     await using folder = await temporaryFolder();
     const unit = join(folder.path, "cocoon-net.service");
     const added = join(folder.path, "cocoon-net.service.d/added.conf");
-    const page = readFileSync(resolve(import.meta.dirname, "../../docs/node-failure.md"), "utf8");
+    const page = readFileSync(resolve(import.meta.dirname, "../../docs/reclaim.md"), "utf8");
     const [, additions = ""] = /```ini\n(.*?)```/s.exec(page) ?? [];
     const installed = (text: string) => text.replaceAll("/usr/local/bin/cocoon-net", "/bin/true");
     await mkdir(join(folder.path, "cocoon-net.service.d"));

@@ -29,7 +29,7 @@ test("store check and the nodes warn at 70 % of etcd's quota, and the manual's c
   const reported = Promise.withResolvers<StoreUsage | undefined>();
   await site.start("one", "10.1.7.0/24", { member: { more: { usage: reported.resolve } } });
   expect(judgeUsage(await reported.promise).state).toBe("warning");
-  await withEtcdctl(here.members[0], ...printed("cluster.md", "Keep the store small"));
+  await withEtcdctl(here.members[0], ...printed("store.md", "Make room"));
   expect((await check(here.address)).out).toMatch(/ok +space/);
 });
 

@@ -10,7 +10,7 @@ import type { Response } from "./wire.ts";
 /** etcd's own default, assumed where the quota cannot be read. */
 const DEFAULT_QUOTA = 2 * 2 ** 30;
 const REMEDY =
-  "compact and defragment etcd, and start it with --auto-compaction-retention=1h (docs/cluster.md)";
+  "compact and defragment etcd, and start it with --auto-compaction-retention=1h (docs/store.md)";
 
 type Sizes = Pick<Response<"Status">, "dbSize" | "dbSizeQuota">;
 
