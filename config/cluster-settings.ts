@@ -55,7 +55,7 @@ export const clusterSettings = {
   }),
   clusterNames: setting("switch", "cluster-names", offByDefault, {
     meaning:
-      "Keep the trusted VM names of all nodes in hosts/cluster of the state folder (docs/hypervisors.md).",
+      "Keep the trusted VM names of all nodes in hosts/cluster of the state folder (docs/vm-names.md).",
     usedBy: ["daemon"],
   }),
 } as const;

@@ -55,7 +55,7 @@ export function parseTokens(
         "invalid-config",
         `${path}, ${faults.slice(0, MAX_REPORTED).join("; ")} (lines skipped: ${faults.length})`,
         {
-          hint: "write the token's SHA-256, the user, the role and, for a tenant, the project (docs/pools-operate.md)",
+          hint: "write the token's SHA-256, the user, the role and, for a tenant, the project (docs/pools-teams.md)",
         },
       ),
     );

@@ -1,9 +1,10 @@
 // --guest-isolation: guests on one node reach each other through the router alone; containers as before.
 
-import { readFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { expect, test } from "vitest";
 import { ip } from "#core/address/address.ts";
 import { namespaces } from "#test/kit/namespaces.ts";
+import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
 import { bindGuest } from "./dhcp-clients.ts";
 import { listen, openStation, udp } from "./ethernet.ts";
@@ -142,9 +143,10 @@ test("strict: VMs do not reach each other, not even through the gateway; pods an
 
 test("--drop-node-access, as the manual prints it: VMs reach DHCP, ping and the listed ports only", async () => {
   const page = await readFile(new URL("../../docs/guest-security.md", import.meta.url), "utf8");
-  await using node = await start(
-    ...(/^cocoon-net daemon (--drop-node-access.*)$/m.exec(page)?.[1]?.split(" ") ?? []),
-  );
+  await using folder = await temporaryFolder();
+  const config = `${folder.path}/config.yaml`;
+  await writeFile(config, /^```yaml\n(drop-node-access.*?)^```/ms.exec(page)?.[1] ?? "");
+  await using node = await start("--config", config);
   await using undo = new AsyncDisposableStack();
   const { vm, vmIp, client, pod, podIp } = await vmAndPod(node, undo);
   await vm.exec(ping(GATEWAY));

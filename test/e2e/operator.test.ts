@@ -215,7 +215,7 @@ test("the answers outlast the broker, and doctor fails while it is down", async 
   );
 });
 
-test.each(["operate.md", "troubleshooting.md"])(
+test.each(["operate.md", "backup.md", "troubleshooting.md"])(
   "the commands of docs/%s work as printed",
   async (page) => {
     const systemctl: Record<string, () => unknown> = {

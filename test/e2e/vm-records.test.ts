@@ -243,7 +243,7 @@ test("a VM gets its trusted name, and dnsmasq resolves only such names", async (
   // As adopt and install create it.
   await chmod(node.paths.state, 0o700);
   const folder = join(node.paths.state, "hosts");
-  const [command = ""] = (await commandsBySection("hypervisors.md")).get("Resolve VM names")!;
+  const [command = ""] = (await commandsBySection("vm-names.md")).get("Serve the names")!;
   const hosts = () => readFile(join(folder, "vms"), "utf8").catch(() => "");
   await waitFor(hosts, { what: "the hosts file" });
   await using dns = node.namespace.spawn([

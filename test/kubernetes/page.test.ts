@@ -17,7 +17,7 @@ const pattern = (text: string): RegExp =>
 
 test("the examples of docs/pools.md do what the page says", async () => {
   await using folder = await temporaryFolder();
-  const names = ["pools", "pools-kubernetes", "pools-operate"];
+  const names = ["pools", "pools-kubernetes", "pools-teams", "pools-operate"];
   const pages = await Promise.all(
     names.map((name) => readFile(join(ROOT, `docs/${name}.md`), "utf8")),
   );

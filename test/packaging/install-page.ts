@@ -10,7 +10,12 @@ type Shell = (command: string) => Promise<Output>;
 /** Sections of which an operator follows one. */
 export const WAYS = ["From the .deb", "From the .tar.gz", "As one file"] as const;
 
-export async function commandsOf(section: string, page = "install.md"): Promise<readonly string[]> {
+const IN_ARCHIVES_PAGE = new Set(["From the .tar.gz", "As one file", "With npm"]);
+
+export async function commandsOf(
+  section: string,
+  page = IN_ARCHIVES_PAGE.has(section) ? "install-archives.md" : "install.md",
+): Promise<readonly string[]> {
   const commands = (await commandsBySection(page)).get(section) ?? [];
   expect(commands.length, `commands under "${section}" in ${page}`).toBeGreaterThan(0);
   return commands;
