@@ -76,7 +76,8 @@ export const serverSettings = {
   tokens: setting("text", "tokens", z.optional(path), {
     placeholder: "path",
     fallback: "serve/tokens in the state folder",
-    meaning: "File of bearer tokens: hash, user, role and project on each line (docs/pools-teams.md).",
+    meaning:
+      "File of bearer tokens: hash, user, role and project on each line (docs/pools-teams.md).",
     usedBy: serve,
   }),
   clientCa: setting("text", "client-ca", z.optional(path), {

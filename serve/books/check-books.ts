@@ -13,7 +13,8 @@ export function checkBooks({ books, nonsense }: View): readonly Finding[] {
     check: key,
     state: "problem",
     detail: `the entry is invalid: ${fault}`,
-    remedy: "correct it in the store, or delete it if its addresses are unused (docs/pools-operate.md)",
+    remedy:
+      "correct it in the store, or delete it if its addresses are unused (docs/pools-operate.md)",
   }));
   const all = [...unclaimedDifferences(books), ...differences(books).take(MAX_FINDINGS)];
   const wrong = all.map(({ what, wrong: detail, remedy }): Finding => ({
