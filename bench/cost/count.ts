@@ -3,8 +3,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
+import { readInstructions } from "./callgrind.ts";
 import { callsReader } from "./calls.ts";
-import { type Interval, type Phase, SCENARIOS, type Scenario } from "./scenario.ts";
+import { type Interval, type Phase, type Scenario, scenariosOf } from "./scenario.ts";
 import { readSystemCalls, straceInto } from "./system-calls.ts";
 
 export const CALLS = "calls";
@@ -19,9 +20,9 @@ export type Costs = ReadonlyMap<Phase, Cost>;
 
 const inEachScenario =
   (count: (play: Scenario, dist: string) => Promise<Costs>) =>
-  async (dist: string): Promise<Costs> => {
+  async (dist: string, phases: readonly string[]): Promise<Costs> => {
     const costs: [Phase, Cost][] = [];
-    for (const play of SCENARIOS) costs.push(...(await count(play, dist)));
+    for (const play of scenariosOf(phases)) costs.push(...(await count(play, dist)));
     return new Map(costs);
   };
 
@@ -63,15 +64,19 @@ async function callsIn(play: Scenario, dist: string): Promise<Costs> {
 async function instructionsIn(play: Scenario, dist: string): Promise<Costs> {
   await using folder = await temporaryFolder();
   const dump = join(folder.path, "callgrind");
-  const options = [`--callgrind-out-file=${dump}`, "--dump-before=uv_os_getpriority"];
+  const options = [
+    `--callgrind-out-file=${dump}`,
+    "--dump-before=uv_os_getpriority",
+    "--compress-strings=no",
+  ];
   const { intervals } = await play(dist, folder.path, {
     under: ["valgrind", "--quiet", "--vgdb=no", "--tool=callgrind", "--dump-line=no", ...options],
     isParent: false,
     nodeFlags: [],
   });
   return medians(intervals, (index) => {
-    const total = /^totals: (\d+)/m.exec(readFileSync(`${dump}.${2 * index + 1}`, "utf8"))?.[1];
-    return { totals: { "instructions, thousands": Number(total) / 1_000 }, parts: new Map() };
+    const parts = readInstructions(readFileSync(`${dump}.${2 * index + 1}`, "utf8"));
+    return { totals: { "instructions, thousands": sum(parts) }, parts };
   });
 }
 

@@ -1,5 +1,5 @@
 // `node bench/cost/run.ts [--base REVISION] [--instructions] [--rows N] [--check | --record] [PHASE...]` counts the broker's work.
-// It lists the largest functions of each PHASE, or with --base those that changed most. REVISION may be a built checkout's folder.
+// It ends after the last PHASE, and lists the largest functions of each, or with --base those that changed most. REVISION may be a built checkout's folder.
 // --check fails if a count exceeds recorded.json, and --record rewrites that file and the table in docs/performance.md.
 
 import { parseArgs } from "node:util";
@@ -29,8 +29,12 @@ if (unknown !== undefined)
   throw new Error(`no phase is called ${unknown}: there are ${Object.keys(PHASES).join(" ")}`);
 if (values.instructions && (values.check || values.record))
   throw new Error("only calls are recorded and checked: leave out --instructions");
+if (positionals.length > 0 && (values.check || values.record))
+  throw new Error("all phases are recorded and checked together: name none");
 
-const count = values.instructions ? countInstructions : countCalls;
+const phases = positionals.length > 0 ? positionals : Object.keys(PHASES);
+const count = (dist: string): Promise<Costs> =>
+  (values.instructions ? countInstructions : countCalls)(dist, phases);
 const costs = await count(DIST);
 const base = values.base === "" ? undefined : await countRevision(values.base);
 process.stdout.write(costTable(costs, base));

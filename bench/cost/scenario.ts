@@ -65,9 +65,14 @@ interface Stage {
   readonly plug: (count: number) => Promise<Vm[]>;
 }
 
-/** An unobserved broker serves so many VMs and is killed. `act` begins when the observed one has started. */
+interface Step {
+  readonly phases: readonly Phase[];
+  play(stage: Stage): Promise<void>;
+}
+
+/** An unobserved broker serves so many VMs and is killed. The steps begin when the observed one has started. */
 const afterRestart =
-  (pool: readonly string[], count: number, act: (stage: Stage) => Promise<void>): Scenario =>
+  (pool: readonly string[], count: number, steps: readonly Step[]): Scenario =>
   async (dist, folder, instrument) => {
     await using net = await namespaces("node", "pods");
     const node = await layOutNode({ namespace: net.node, folder, dist });
@@ -94,78 +99,123 @@ const afterRestart =
       await broker.mark();
       intervals.push({ phase, shares });
     };
-    await act({
+    const stage: Stage = {
       broker,
       clients,
       netns: net.pods.path,
       end,
       plug: (taps) => plugInto(broker, taps),
-    });
+    };
+    for (const step of steps) await step.play(stage);
     return { intervals, threads: broker.threads };
   };
 
-async function busyNode({ broker, clients, netns, end, plug }: Stage): Promise<void> {
-  await end("start");
-  await clients.lease(broker, await plug(1));
-  await broker.advance(5_000);
-  await end();
+const START: Step = {
+  phases: ["start"],
+  play: ({ end }) => end("start"),
+};
 
-  for (let repeat = 0; repeat < REPEATS; repeat++) {
-    const vms = await plug(1);
-    await end("tap");
-    await clients.lease(broker, vms);
-    await end("lone");
+const LONE_VMS: Step = {
+  phases: ["tap", "lone", "after"],
+  async play({ broker, clients, end, plug }) {
+    await clients.lease(broker, await plug(1));
+    await broker.advance(5_000);
+    await end();
+    for (let repeat = 0; repeat < REPEATS; repeat++) {
+      const vms = await plug(1);
+      await end("tap");
+      await clients.lease(broker, vms);
+      await end("lone");
+      await broker.advance(AFTER_MS);
+      await end("after");
+    }
+  },
+};
+
+const IDLE: Step = {
+  phases: ["idle"],
+  async play({ broker, end }) {
+    await broker.advance(10_000);
+    await end();
+    await broker.advance(60_000);
+    await end("idle");
+  },
+};
+
+const STORM: Step = {
+  phases: ["storm"],
+  async play({ broker, clients, end, plug }) {
+    const storm = await plug(FULL_NODE);
+    await end();
+    await clients.lease(broker, storm);
+    await end("storm", FULL_NODE);
     await broker.advance(AFTER_MS);
-    await end("after");
-  }
-  await broker.advance(10_000);
-  await end();
-  await broker.advance(60_000);
-  await end("idle");
+  },
+};
 
-  const storm = await plug(FULL_NODE);
-  await end();
-  await clients.lease(broker, storm);
-  await end("storm", FULL_NODE);
-  await broker.advance(AFTER_MS);
+const ATTACHES: Step = {
+  phases: ["attach", "attached"],
+  async play({ broker, clients, end, plug }) {
+    for (const vm of await plug(REPEATS)) {
+      await end();
+      if (!(await clients.attach(broker, vm))) break;
+      await end("attach");
+      await broker.advance(BOOT_MS);
+      await end();
+      await clients.lease(broker, [vm]);
+      await end("attached");
+      await broker.advance(BOOT_MS);
+    }
+  },
+};
 
-  for (const vm of await plug(REPEATS)) {
-    await end();
-    if (!(await clients.attach(broker, vm))) break;
-    await end("attach");
-    await broker.advance(BOOT_MS);
-    await end();
-    await clients.lease(broker, [vm]);
-    await end("attached");
-    await broker.advance(BOOT_MS);
-  }
-  for (let repeat = 0; repeat < REPEATS; repeat++) {
-    await end();
-    await clients.addPod(broker, netns);
-    await end("add");
-    await broker.advance(BOOT_MS);
-  }
-}
+const ADDS: Step = {
+  phases: ["add"],
+  async play({ broker, clients, netns, end }) {
+    for (let repeat = 0; repeat < REPEATS; repeat++) {
+      await end();
+      await clients.addPod(broker, netns);
+      await end("add");
+      await broker.advance(BOOT_MS);
+    }
+  },
+};
 
 /** Every address is leased to a deleted VM. */
-async function wrappedPool({ broker, clients, end, plug }: Stage): Promise<void> {
-  await broker.whileBlocked(() => clients.deleteAll());
-  await broker.advance(5_000);
-  for (const vm of await plug(REPEATS)) {
-    await end();
-    await clients.lease(broker, [vm]);
-    await end("reuse");
-    await broker.advance(BOOT_MS);
-  }
-  for (const vm of await plug(REPEATS)) {
-    await end();
-    if (!(await clients.attach(broker, vm))) break;
-    await end("reattach");
-    await broker.advance(BOOT_MS);
-  }
-}
+const REUSES: Step = {
+  phases: ["reuse"],
+  async play({ broker, clients, end, plug }) {
+    await broker.whileBlocked(() => clients.deleteAll());
+    await broker.advance(5_000);
+    for (const vm of await plug(REPEATS)) {
+      await end();
+      await clients.lease(broker, [vm]);
+      await end("reuse");
+      await broker.advance(BOOT_MS);
+    }
+  },
+};
 
-export const SCENARIOS: readonly Scenario[] = [
-  afterRestart(LARGE_POOL, FULL_NODE, busyNode),
-  afterRestart(SMALL_POOL, SMALL_POOL_SIZE, wrappedPool),
+const REATTACHES: Step = {
+  phases: ["reattach"],
+  async play({ broker, clients, end, plug }) {
+    for (const vm of await plug(REPEATS)) {
+      await end();
+      if (!(await clients.attach(broker, vm))) break;
+      await end("reattach");
+      await broker.advance(BOOT_MS);
+    }
+  },
+};
+
+const NODES = [
+  { pool: LARGE_POOL, vms: FULL_NODE, steps: [START, LONE_VMS, IDLE, STORM, ATTACHES, ADDS] },
+  { pool: SMALL_POOL, vms: SMALL_POOL_SIZE, steps: [REUSES, REATTACHES] },
 ];
+
+/** Each scenario ends after the last of these phases. Earlier steps are played too, so that a phase's count stays the same. */
+export const scenariosOf = (wanted: readonly string[]): Scenario[] =>
+  NODES.flatMap(({ pool, vms, steps }) => {
+    const last = steps.findLastIndex(({ phases }) => phases.some((one) => wanted.includes(one)));
+    return last < 0 ? [] : [afterRestart(pool, vms, steps.slice(0, last + 1))];
+  });
