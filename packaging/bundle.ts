@@ -7,8 +7,8 @@ import { type BuildOptions, type Metafile, build } from "esbuild";
 export const ROOT = path.join(import.meta.dirname, "..");
 export const DIST = path.join(ROOT, "dist");
 
-export async function bundle(options: BuildOptions): Promise<Metafile> {
-  const { outputFiles, metafile } = await build({
+export const bundleInMemory = (options: BuildOptions) =>
+  build({
     ...options,
     absWorkingDir: ROOT,
     bundle: true,
@@ -17,13 +17,23 @@ export async function bundle(options: BuildOptions): Promise<Metafile> {
     legalComments: "none",
     logLevel: "warning",
   });
+
+/** `edit` changes the code of each script. It must keep every position, for the source map. */
+export async function bundle(
+  options: BuildOptions,
+  edit?: (code: string) => string,
+): Promise<Metafile> {
+  const { outputFiles, metafile } = await bundleInMemory(options);
   // Files in subfolders first: a module is there before the entry that names it.
   const depth = (file: { readonly path: string }): number => file.path.split("/").length;
-  for (const made of outputFiles.toSorted((one, other) => depth(other) - depth(one))) {
-    fs.mkdirSync(path.dirname(made.path), { recursive: true });
-    installByRename(made.path, (unfinished) => fs.writeFileSync(unfinished, made.contents), 0o644);
-  }
+  for (const made of outputFiles.toSorted((one, other) => depth(other) - depth(one)))
+    installFile(made.path, made.path.endsWith(".js") && edit ? edit(made.text) : made.contents);
   return metafile;
+}
+
+export function installFile(file: string, contents: string | Uint8Array): void {
+  fs.mkdirSync(path.dirname(file), { recursive: true });
+  installByRename(file, (unfinished) => fs.writeFileSync(unfinished, contents), 0o644);
 }
 
 export function writeMetafile(name: string, metafile: Metafile): void {

@@ -1,14 +1,15 @@
-// Builds the cocoon-net command: two scripts with our code, their code caches, and a file for each large library.
+// Builds the cocoon-net command: three scripts with our code, their code caches, and a file for each large library.
 
 import { execFileSync } from "node:child_process";
-import { existsSync, statSync } from "node:fs";
+import { existsSync, readFileSync, statSync } from "node:fs";
 import { basename, join, relative } from "node:path";
 import type { BuildOptions, Metafile, Plugin } from "esbuild";
 import { DIST, ROOT, bundle, writeMetafile } from "./bundle.ts";
 import { modulesOf, removeOthers } from "./command-modules.ts";
 import { type ScriptKind, cacheFile } from "./command-script.ts";
-import { lazyBuiltins, withoutUnused } from "./lean-modules.ts";
+import { lazyBuiltins, pureSchemas, withoutModuleNames, withoutUnused } from "./lean-modules.ts";
 import { sourceCommit } from "./source-commit.ts";
+import { splitDaemon } from "./split-daemon.ts";
 import { bundlePage } from "./web-page.ts";
 
 const ENTRY = "cocoon-net.mjs";
@@ -27,7 +28,7 @@ const LIBRARIES = {
 const SERVER = "#serve/main.ts";
 /** What each script never loads. A process pays for all of its script at the start, also for code that it does not run. */
 const LEFT_OUT: Readonly<Record<ScriptKind, RegExp>> = {
-  daemon: /\/cli\/program\.ts$/,
+  daemon: /\/(cli\/program|cli\/commands\/(status|help)|api\/client)\.ts$/,
   command: /\/broker\/main\.ts$/,
 };
 /** With a fixed seed and no collection at a chance moment, the same source gives the same cache. V8 does not record these flags. */
@@ -38,7 +39,7 @@ const REPRODUCIBLE = [
   "--max-semi-space-size=128",
 ];
 
-const common: BuildOptions = {
+const common = {
   platform: "node",
   target: "node24",
   outdir: join(DIST, MODULES),
@@ -47,7 +48,7 @@ const common: BuildOptions = {
   // The source stays in memory. Names are kept for stack traces and profiles.
   minifyWhitespace: true,
   lineLimit: 200,
-};
+} satisfies BuildOptions;
 
 export async function buildCommand(): Promise<void> {
   const metafile = join(DIST, `${ENTRY}.meta.json`);
@@ -81,15 +82,36 @@ export async function buildCommand(): Promise<void> {
     ),
     [SERVER, `./${fileOf(server, "serve")}`],
   ]);
-  const daemon = await buildScript("daemon", define, outside);
-  const command = await buildScript("command", define, outside);
+  const daemon = await splitDaemon(scriptOptions("daemon", define, outside));
+  const command = await bundle(
+    {
+      ...scriptOptions("command", define, outside),
+      entryPoints: { command: "cli/main.ts" },
+      banner: { js: '(async function (require) { "use strict";' },
+      footer: { js: "})" },
+    },
+    withoutModuleNames,
+  );
+  const scripts = {
+    daemon: join(MODULES, daemon.daemon),
+    features: join(MODULES, daemon.features),
+    command: join(MODULES, fileOf(command, "command")),
+  };
+  // A cache is one of the outputs, by which files are packaged.
+  const caches = {
+    inputs: {},
+    outputs: {
+      ...writeCaches("daemon", [scripts.daemon, scripts.features]),
+      ...writeCaches("command", [scripts.command]),
+    },
+  };
   const entry = await bundle({
     entryPoints: ["packaging/command-entry.ts"],
     outfile: join(DIST, ENTRY),
     format: "esm",
-    define: { SCRIPTS: JSON.stringify({ daemon: daemon.path, command: command.path }) },
+    define: { SCRIPTS: JSON.stringify(scripts) },
   });
-  const parts = [libraries, server, daemon, command, entry];
+  const parts = [libraries, server, daemon, command, caches, entry];
   writeMetafile(ENTRY, {
     inputs: Object.assign({}, page.inputs, ...parts.map(({ inputs }) => inputs)),
     outputs: Object.assign({}, ...parts.map(({ outputs }) => outputs)),
@@ -98,32 +120,30 @@ export async function buildCommand(): Promise<void> {
   removeOthers(join(DIST, MODULES), [...before, ...modulesOf(metafile, MODULES)]);
 }
 
-/** `path` is relative to the entry. The cache is one of the outputs, by which files are packaged. */
-async function buildScript(
+const scriptOptions = (
   kind: ScriptKind,
   define: Record<string, string>,
   outside: ReadonlyMap<string, string>,
-): Promise<Metafile & { readonly path: string }> {
-  const built = await bundle({
+) =>
+  ({
     ...common,
-    entryPoints: { [kind]: "cli/main.ts" },
     define,
     // The only format with await at the top level. The plugins leave no import statement.
     format: "esm",
     supported: { "dynamic-import": false },
-    plugins: [required(outside), leftOut(kind), lazyBuiltins, withoutUnused],
-    banner: { js: '(async function (require) { "use strict";' },
-    footer: { js: "})" },
-  });
-  const path = join(MODULES, fileOf(built, kind));
-  return { ...built, path, outputs: { ...built.outputs, ...writeCache(join(DIST, path), kind) } };
-}
+    plugins: [required(outside), leftOut(kind), lazyBuiltins, withoutUnused, pureSchemas],
+  }) satisfies BuildOptions;
 
+/** Such a module keeps only its exported functions, and each of them throws. */
 const leftOut = (kind: ScriptKind): Plugin => ({
   name: "left-out",
   setup(bundler) {
-    const contents = `throw new Error("the ${kind} script lacks this part of cocoon-net")`;
-    bundler.onLoad({ filter: LEFT_OUT[kind] }, () => ({ contents }));
+    const failure = `throw new Error("the ${kind} script lacks this part of cocoon-net")`;
+    bundler.onLoad({ filter: LEFT_OUT[kind] }, ({ path }) => {
+      const names = readFileSync(path, "utf8").matchAll(/^export (?:async )?function (\w+)/gm);
+      const stubs = Array.from(names, ([, name]) => `export function ${name}() { ${failure} }`);
+      return { contents: stubs.join("\n") };
+    });
   },
 });
 
@@ -151,10 +171,17 @@ const required = (files: ReadonlyMap<string, string>): Plugin => ({
   },
 });
 
-function writeCache(script: string, kind: ScriptKind): Metafile["outputs"] {
-  const file = cacheFile(script);
-  const words = [...REPRODUCIBLE, join(import.meta.dirname, "code-cache.ts"), script, kind];
-  if (!existsSync(file)) execFileSync(process.execPath, words, { env: {}, stdio: "pipe" });
-  const output = { bytes: statSync(file).size, inputs: {}, imports: [], exports: [] };
-  return { [relative(ROOT, file)]: output };
+/** `scripts` are relative to the entry. */
+function writeCaches(kind: ScriptKind, scripts: readonly string[]): Metafile["outputs"] {
+  const bundles = scripts.map((script) => join(DIST, script));
+  const files = bundles.map(cacheFile);
+  const words = [...REPRODUCIBLE, join(import.meta.dirname, "code-cache.ts"), kind, ...bundles];
+  if (!files.every(existsSync)) execFileSync(process.execPath, words, { env: {}, stdio: "pipe" });
+  const outputOf = (file: string) => ({
+    bytes: statSync(file).size,
+    inputs: {},
+    imports: [],
+    exports: [],
+  });
+  return Object.fromEntries(files.map((file) => [relative(ROOT, file), outputOf(file)]));
 }

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import type { Profiler } from "node:inspector";
 import { SourceMap } from "node:module";
 import { join } from "node:path";
-import { SCRIPT_NAME } from "#packaging/command-script.ts";
+import { FEATURES_NAME, SCRIPT_NAME } from "#packaging/command-script.ts";
 
 /** By `file function`. A file's anonymous functions count as one, so that two revisions can be compared. */
 export type Calls = ReadonlyMap<string, number>;
@@ -34,6 +34,10 @@ export function callsReader(dist: string): (file: string) => Calls {
 
   return (file) => {
     const scripts: Profiler.ScriptCoverage[] = JSON.parse(readFileSync(file, "utf8"));
+    if (scripts.some(({ url }) => url === FEATURES_NAME))
+      throw new Error(
+        "a node with default settings loads the features: see packaging/split-daemon.ts",
+      );
     const calls = new Map<string, number>();
     const functions = scripts.find(({ url }) => url === SCRIPT_NAME)?.functions ?? [];
     for (const { functionName, ranges } of functions) {

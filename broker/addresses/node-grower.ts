@@ -5,14 +5,11 @@ import { inWords } from "#core/errors.ts";
 import { capabilitiesOf } from "#core/platforms.ts";
 import { furtherPrefixes } from "#core/holdings/holdings.ts";
 import { machineOf } from "#cluster/machine-record.ts";
-import { openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import { fillingsOf } from "#state/interface-addresses.ts";
 import { provisioningOf } from "#state/provisioning-journal.ts";
 import type { Admission } from "./admission.ts";
 import type { BlockNode } from "./block-node.ts";
-import { blockSupply } from "./block-supply.ts";
-import { type GivenPool, type Grower, createGrower } from "./grower.ts";
-import { interfaceSupply } from "./interface-supply.ts";
+import type { GivenPool, Grower } from "./grower.ts";
 import type { Joined } from "#broker/cluster/joined.ts";
 import type { Supply } from "./supply.ts";
 
@@ -25,21 +22,23 @@ interface GrowingNode extends Omit<BlockNode, "signal"> {
 const ABOUT = "growth";
 
 /** Undefined where there is nothing to grow by: blocks are a cluster's. */
-export function nodeGrower(node: GrowingNode): Grower | undefined {
+export async function nodeGrower(node: GrowingNode): Promise<Grower | undefined> {
   const { addresses, ledger, membership, health, telemetry } = node;
   const { pool } = addresses;
   const given = { pool, space: ledger.space };
   const closed = () => node.admission.onAll().why;
   const supply =
     capabilitiesOf(addresses.file.platform).growth === "interfaces"
-      ? interfaces(node, given, closed)
-      : membership && blocks(node, given, () => membership.joined());
+      ? await interfaces(node, given, closed)
+      : membership && (await blocks(node, given, () => membership.joined()));
   const isGrowing = () => provisioningOf(addresses.file)?.growing === true;
   if (supply === undefined) {
     if (isGrowing())
       health.warn(ABOUT, "the pool cannot grow without its cluster: start the daemon with --store");
     return undefined;
   }
+  const { createGrower } = await import("./grower.ts");
+  const { openCloudHands } = await import("#cluster/reclaim/cloud-hands.ts");
   const grower = createGrower({
     // Probes hold their addresses only for a moment.
     available: () => Number(availableIn(ledger, pool)) + ledger.countProbes(),
@@ -70,11 +69,12 @@ export function nodeGrower(node: GrowingNode): Grower | undefined {
 
 type SupplyNow = () => Supply | undefined;
 
-function blocks(
+async function blocks(
   { owner, addresses }: GrowingNode,
   given: GivenPool,
   joined: () => Joined | undefined,
-): SupplyNow {
+): Promise<SupplyNow> {
+  const { blockSupply } = await import("./block-supply.ts");
   const certain = new Set<string>();
   let last: { readonly joined: Joined; readonly supply: Supply } | undefined;
   return () => {
@@ -96,11 +96,12 @@ function blocks(
 }
 
 /** What a node has that is closed may be another's soon. */
-function interfaces(
+async function interfaces(
   { owner, addresses }: GrowingNode,
   given: GivenPool,
   closed: () => string | undefined,
-): SupplyNow {
+): Promise<SupplyNow> {
+  const { interfaceSupply } = await import("./interface-supply.ts");
   const supply = interfaceSupply({
     served: () => addresses.file,
     given,

@@ -1,16 +1,14 @@
 // Removes a block from a serving node's pool. The block is marked as draining in pool.json and allocates nothing more.
-// Once it is unused, a task detaches it in the cloud, frees it in the store, and deletes it from pool.json.
+// Once it is unused, block-remover.ts detaches it in the cloud, frees it in the store, and deletes it from pool.json.
 
 import type { RemovalAnswer, RemovalRequest } from "#api/blocks.ts";
 import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
-import { BrokerError, inWords } from "#core/errors.ts";
+import { BrokerError } from "#core/errors.ts";
 import { poolSize } from "#core/space/pool.ts";
-import { SECOND } from "#core/time.ts";
 import { drainBlock } from "#core/holdings/changes.ts";
 import { furtherBlock, furtherPrefixes, isBeingRemoved } from "#core/holdings/holdings.ts";
 import type { PoolFile } from "#state/pool-file.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
-import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import { detach } from "./attach.ts";
 import {
   type BlockNode,
@@ -22,42 +20,12 @@ import {
   reservedIn,
 } from "./block-node.ts";
 import { listFirst } from "#core/first-few.ts";
-import type { Exclusively } from "#core/one-at-a-time.ts";
 import { parseBlock } from "./new-block.ts";
 
-export interface BlockRemover extends Keeper {
-  readonly remove: (request: RemovalRequest) => Promise<RemovalAnswer>;
-}
-
-const [DRAINING, FAILED] = ["draining-block", "block-removal"] as const;
-/** Between two checks while a block drains. The end of an offer is no commit, so nothing else reports it. */
-const WHILE_DRAINING = 2 * SECOND;
 /** Addresses that one message names. */
 const SHOWN = 8;
 
-/** `exclusively` keeps other changes of the node's blocks away. */
-export function blockRemover(node: BlockNode, exclusively: Exclusively): BlockRemover {
-  const { addresses, health } = node;
-  const draining = (): readonly Prefix[] => furtherPrefixes(addresses.holdings, isBeingRemoved);
-  const keeper = createKeeper({
-    name: "block-removal",
-    trouble: (error) => health.warn(FAILED, `a drained block is not removed: ${inWords(error)}`),
-    recovered: () => health.clear(FAILED),
-    async look() {
-      if (draining().length === 0) return undefined;
-      health.warn(DRAINING, () => drainingText(node, draining()));
-      for (const block of draining())
-        if (isUnused(node, block)) await exclusively(() => detachDrained(node, block));
-      return WHILE_DRAINING;
-    },
-  });
-  return {
-    ...keeper,
-    remove: (request) => exclusively(() => remove(node, request)).finally(() => keeper.touch()),
-  };
-}
-
-async function remove(
+export async function removeBlock(
   node: BlockNode,
   { subnet: text, dryRun = false }: RemovalRequest,
 ): Promise<RemovalAnswer> {
@@ -91,7 +59,7 @@ function refuseImpossible(node: BlockNode, file: PoolFile, block: Prefix): void 
 }
 
 /** Returns whether the block is gone. */
-async function detachDrained(node: BlockNode, block: Prefix): Promise<boolean> {
+export async function detachDrained(node: BlockNode, block: Prefix): Promise<boolean> {
   using work = beginWork(node);
   const held = furtherBlock(holdingsOf(await node.owner.read()), block);
   if (held === undefined || !isBeingRemoved(held) || !isUnused(node, block)) return false;
@@ -100,7 +68,7 @@ async function detachDrained(node: BlockNode, block: Prefix): Promise<boolean> {
   return true;
 }
 
-function drainingText(node: BlockNode, blocks: readonly Prefix[]): string | undefined {
+export function drainingText(node: BlockNode, blocks: readonly Prefix[]): string | undefined {
   const texts = blocks.map((block) => {
     const subnet = formatPrefix(block);
     const leased = leasedIn(node, block);

@@ -12,6 +12,7 @@ import type { PoolFile } from "#state/pool-file.ts";
 import type { OrphanedVms } from "./orphaned-vms.ts";
 import { type ClusterNames, findName, writeName } from "./cluster-names.ts";
 import type { FetchAddress } from "./fetch-address.ts";
+import { notOfCluster } from "./without-cluster.ts";
 import type { Joined } from "#broker/cluster/joined.ts";
 
 export interface ClusterReservations {
@@ -34,26 +35,25 @@ export function whyImmovable(recorded: PoolFile): string | undefined {
     : undefined;
 }
 
-/** Without `cluster`, the node has no store. `nameOf` gives the VM's name for a name or a MAC. */
+/** `nameOf` gives the VM's name for a name or a MAC. */
 export function withClusterNames(
   local: ReservationHandlers,
-  cluster: ClusterReservations | undefined,
+  cluster: ClusterReservations,
   nameOf: (text: string) => string,
 ): ReservationHandlers {
   return {
     ...local,
     list: () => [
       ...local.list(),
-      ...(cluster?.names.elsewhere() ?? []).map(({ name, ip }) => elsewhere(name, ip)),
+      ...cluster.names.elsewhere().map(({ name, ip }) => elsewhere(name, ip)),
       ...orphanedReservations(cluster),
     ],
     async add(body, send) {
       const request = z.safeParse(reservationRequest, body).data ?? {};
       const { mac, ip, cluster: isAsked } = request;
       const vm = request.vm === undefined ? undefined : nameOf(request.vm);
-      if (vm === undefined || (isAsked !== true && cluster?.names.addressOf(vm) === undefined))
+      if (vm === undefined || (isAsked !== true && cluster.names.addressOf(vm) === undefined))
         return local.add(body, send);
-      if (cluster === undefined) throw refusal("this node has no central store");
       const joined = joinedNow(cluster);
       const { entry, at } = await findName(joined.central, vm);
       if (at !== undefined && at.node !== cluster.node) {
@@ -63,7 +63,7 @@ export function withClusterNames(
         const error = await cluster.fetch(at.ip, { wakes: vm });
         if (error !== undefined) throw error;
       } else if (isAsked === true && cluster.immovable !== undefined)
-        throw refusal(cluster.immovable);
+        throw notOfCluster(cluster.immovable);
       return local.add(body, async (answer) => {
         const reserved = parseIp(answer.ip);
         if (at === undefined && answer.cluster === true && reserved !== undefined)
@@ -72,10 +72,10 @@ export function withClusterNames(
       });
     },
     async remove(text, send) {
-      const other = cluster?.names.elsewhere().find(({ ip }) => ip === parseIp(text));
+      const other = cluster.names.elsewhere().find(({ ip }) => ip === parseIp(text));
       const orphaned = orphanedReservations(cluster).find(({ ip }) => ip === parseIp(text));
       const found = other === undefined ? orphaned : { ip: other.ip, vm: other.name };
-      if (cluster === undefined || found === undefined) return local.remove(text, send);
+      if (found === undefined) return local.remove(text, send);
       const joined = joinedNow(cluster);
       const { central, member } = joined;
       const { from } = await seeAddress(central, found.ip, "");
@@ -91,8 +91,8 @@ export function withClusterNames(
 }
 
 /** The reservations that dead nodes had for themselves. */
-const orphanedReservations = (cluster: ClusterReservations | undefined) =>
-  (cluster?.orphans.elsewhere() ?? []).flatMap(({ ip, from, vm: { reservation } = {} }) => {
+const orphanedReservations = (cluster: ClusterReservations) =>
+  cluster.orphans.elsewhere().flatMap(({ ip, from, vm: { reservation } = {} }) => {
     if (reservation === undefined) return [];
     const { kind, name } = reservation;
     const holder: { vm?: string; mac?: string } = { [kind]: name };
@@ -119,11 +119,6 @@ const elsewhere = (vm: string, ip: string, node = "another node") => ({
   state: "elsewhere",
   detail: `on ${node} until the VM starts here`,
 });
-
-const refusal = (why: string): BrokerError =>
-  new BrokerError("unsupported", `the reservation cannot belong to a cluster: ${why}`, {
-    hint: "leave out --cluster (docs/cluster.md)",
-  });
 
 const onOtherNode = (vm: string, at: { readonly ip: string; readonly node: string }): BrokerError =>
   new BrokerError(

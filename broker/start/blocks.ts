@@ -2,11 +2,11 @@
 
 import { oneAtATime } from "#core/one-at-a-time.ts";
 import { isCloud } from "#core/platforms.ts";
-import { type AddBlock, blockAdder } from "#broker/addresses/add-block.ts";
+import type { AddBlock } from "#broker/addresses/add-block.ts";
 import type { BlockNode } from "#broker/addresses/block-node.ts";
 import { nodeGrower } from "#broker/addresses/node-grower.ts";
 import { type AddressOwner, createAddressOwner } from "#broker/addresses/owner.ts";
-import { type BlockRemover, blockRemover } from "#broker/addresses/remove-block.ts";
+import { type BlockRemover, blockRemover } from "#broker/addresses/block-remover.ts";
 import { watchFolders } from "#broker/linux/evidence/folder-watch.ts";
 import { servedOnLink } from "#broker/linux/evidence/served-blocks.ts";
 import { openLinks } from "#broker/linux/links.ts";
@@ -36,14 +36,19 @@ export interface Blocks {
   readonly tasks: readonly Task[];
 }
 
-export function wireBlocks(
+export async function wireBlocks(
   { config, addresses, admission, services, netlink, health, telemetry, signal }: Host,
   owner: AddressOwner,
   membership: BlockNode["membership"],
-): Blocks {
+): Promise<Blocks> {
   const { ledger, onCommit } = services;
   const node = { addresses, owner, ledger, membership, health, telemetry, signal };
-  const grower = nodeGrower({ ...node, admission, warmAddresses: config.warmAddresses, onCommit });
+  const grower = await nodeGrower({
+    ...node,
+    admission,
+    warmAddresses: config.warmAddresses,
+    onCommit,
+  });
   const exclusively = grower?.exclusively ?? oneAtATime();
   const remover = blockRemover(node, exclusively);
   const hostAddresses = async (): Promise<readonly string[]> =>
@@ -54,8 +59,13 @@ export function wireBlocks(
   const askLink = isCloud(platform)
     ? undefined
     : () => servedOnLink(netlink, { nic, warn: (text) => telemetry.log.warn(text) });
+  const adding = { ...node, isPod: config.kubernetes, hostAddresses, askLink };
+  let add: AddBlock | undefined;
   return {
-    add: blockAdder({ ...node, isPod: config.kubernetes, hostAddresses, askLink }, exclusively),
+    async add(request) {
+      const { blockAdder } = await import("#broker/addresses/add-block.ts");
+      return (add ??= blockAdder(adding, exclusively))(request);
+    },
     remove: remover.remove,
     tasks: grower === undefined ? [remover] : [grower, remover],
   };

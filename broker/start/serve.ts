@@ -17,7 +17,8 @@ import { usageOf } from "#broker/reconcile/usage.ts";
 import { type Task, runTasks } from "#broker/task.ts";
 import { registerProblems } from "#broker/telemetry/problem-metrics.ts";
 import { whileItLasts } from "#broker/problems.ts";
-import { withClusterNames } from "#broker/moves/cluster-reservations.ts";
+import { withoutClusterNames } from "#broker/moves/without-cluster.ts";
+import type { ReservationHandlers } from "#api/reservations.ts";
 import { parseListen } from "#config/value-kinds.ts";
 import { webListenerOf } from "#config/web-settings.ts";
 import type { Host } from "./open.ts";
@@ -30,7 +31,7 @@ export async function serve(host: Host, node: ReadyNode): Promise<void> {
   const { metrics, log } = telemetry;
   await using listeners = new AsyncDisposableStack();
   const onError = (error: BrokerError) => log.error({ code: error.code }, error.message);
-  const handlers = handlersOf(host, node);
+  const handlers = handlersOf(host, node, await reservationsOf(host, node));
   registerProblems(metrics.registry, node.problems, () => history.forecast());
   metrics.observe(() => gaugesOf(host, node));
   listeners.use(await startApiServer({ path: config.socket, handlers, onError }));
@@ -73,13 +74,37 @@ const announcement = (host: Host, { conflists, network }: ReadyNode): Task => ({
   },
 });
 
-function handlersOf(host: Host, node: ReadyNode): Parameters<typeof startApiServer>[0]["handlers"] {
+async function reservationsOf(
+  { services, pool }: Host,
+  node: ReadyNode,
+): Promise<ReservationHandlers> {
+  const { leasing, effects, bridge, cocoon } = services;
+  const local = createReservationHandlers({
+    leasing: forOperator(leasing, node.network.holders),
+    effects,
+    bridge,
+    pool,
+    vms: node.allocators.vms,
+    site: node.site,
+    hasVmNames: () => cocoon.isAvailable,
+    policies: node.network.policies,
+  });
+  const cluster = node.cluster.membership?.moving.reservations;
+  if (cluster === undefined) return withoutClusterNames(local);
+  const { withClusterNames } = await import("#broker/moves/cluster-reservations.ts");
+  return withClusterNames(local, cluster, (text) => findVm(leasing.ledger, text).name);
+}
+
+function handlersOf(
+  host: Host,
+  node: ReadyNode,
+  reservations: ReservationHandlers,
+): Parameters<typeof startApiServer>[0]["handlers"] {
   const { served, history, routes, pool, clock, evidence, telemetry, health } = host;
-  const { blockChanges, whoHas, site } = node;
-  const { vms, cni } = node.allocators;
-  const { ledger, leasing, effects, bridge, guards, cocoon, trouble } = host.services;
+  const { blockChanges, whoHas } = node;
+  const { cni } = node.allocators;
+  const { ledger, leasing, effects, bridge, guards, trouble } = host.services;
   const moment = () => leasing.moment();
-  const hasVmNames = () => cocoon.isAvailable;
   return {
     vmPorts: node.attached.handlers,
     addBlock: blockChanges.add,
@@ -94,20 +119,7 @@ function handlersOf(host: Host, node: ReadyNode): Parameters<typeof startApiServ
       clock,
       telemetry,
       health,
-      reservations: withClusterNames(
-        createReservationHandlers({
-          leasing: forOperator(leasing, node.network.holders),
-          effects,
-          bridge,
-          pool,
-          vms,
-          site,
-          hasVmNames,
-          policies: node.network.policies,
-        }),
-        node.cluster.membership?.moving.reservations,
-        (text) => findVm(leasing.ledger, text).name,
-      ),
+      reservations,
       fsck: node.repair.fsck,
       twins: node.dhcp.ipv6.twins,
       portOf: guards.portOf,

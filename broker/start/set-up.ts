@@ -62,7 +62,7 @@ export async function setUp(host: Host): Promise<ReadyNode> {
   const problems = problemsOf(host, () => membership?.view());
   const cluster: Cluster = await wireCluster(host, network, owner, problems);
   const { membership } = cluster;
-  const blockChanges = wireBlocks(host, owner, membership);
+  const blockChanges = await wireBlocks(host, owner, membership);
   const gate = { verdict: host.admission.onNode, elsewhere: membership?.moving };
   const allocators = createAllocators(host, services, gate, network.holders);
   const dhcp = await openDhcp(host, network, allocators.vms);

@@ -1,7 +1,5 @@
 // IP and MAC addresses as canonical text: parse once at an edge, compare and index as strings inside.
 
-import { Address6, AddressError } from "ip-address";
-
 declare const brand: unique symbol;
 
 /** Canonical text of an IPv4 (RFC 791 dotted quad) or IPv6 (RFC 5952) address. */
@@ -19,8 +17,7 @@ const IPV4 = /^(?:(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)\.){3}(?:25[0-5]|2[0-4]\d|1
 /** Reads an IPv4 or IPv6 address; `undefined` for anything else (leading zeros, zones and prefixes are refused). */
 export function parseIp(text: string): Ip | undefined {
   if (IPV4.test(text)) return text as Ip;
-  const value = text.includes(":") ? parseIpv6(text) : undefined;
-  return value === undefined ? undefined : ipFromNumber(6, value);
+  return /^[0-9a-f:.]{2,45}$/i.test(text) ? canonicalIpv6(text) : undefined;
 }
 
 /** `10.0.0.5/24`, as `ip address` and CNI results print it, becomes `10.0.0.5`. Any other text stays as it is. */
@@ -43,15 +40,14 @@ export const ipFamily = (address: Ip): Family => (address.includes(":") ? 6 : 4)
 
 /** The address as an unsigned integer of 32 or 128 bits. */
 export function ipToNumber(address: Ip): bigint {
-  return address.includes(":") ? (parseIpv6(address) ?? 0n) : BigInt(ipv4ToUint(address));
+  return address.includes(":") ? ipv6ToNumber(address) : BigInt(ipv4ToUint(address));
 }
 
 /** Inverse of {@link ipToNumber}; `value` is taken modulo the family's width. */
 export function ipFromNumber(family: Family, value: bigint): Ip {
   if (family === 4) return ipv4FromUint(Number(BigInt.asUintN(32, value)));
   const digits = BigInt.asUintN(128, value).toString(16).padStart(32, "0");
-  // A URL has the form of RFC 5952 too, and takes a tenth of the library's time. Each tap adds IPv6 entries to the kernel's tables.
-  return new URL(`http://[${digits.replace(/.{4}(?!$)/g, "$&:")}]`).hostname.slice(1, -1) as Ip;
+  return ip(digits.replace(/.{4}(?!$)/g, "$&:"));
 }
 
 /** The IPv4 address as a number from 0 to 2^32 - 1. */
@@ -125,13 +121,17 @@ export function writeMac(bytes: Uint8Array, at: number, mac: Mac): void {
   }
 }
 
-/** The library also reads zones and prefix lengths, which are not part of an address here. */
-function parseIpv6(text: string): bigint | undefined {
-  if (!/^[0-9a-f:.]{2,45}$/i.test(text)) return undefined;
-  try {
-    return new Address6(text).bigInt();
-  } catch (thrown) {
-    if (thrown instanceof AddressError) return undefined;
-    throw thrown;
-  }
+/** A URL's host is read as RFC 4291 says, and written as RFC 5952 says. */
+const canonicalIpv6 = (text: string): Ip | undefined =>
+  URL.parse(`http://[${text}]`)?.hostname.slice(1, -1) as Ip | undefined;
+
+function ipv6ToNumber(address: Ip): bigint {
+  const [head = "", tail = ""] = address.split("::").map(digitsOf);
+  return BigInt(`0x${head.padEnd(32 - tail.length, "0")}${tail}`);
 }
+
+const digitsOf = (groups: string): string =>
+  groups
+    .split(":")
+    .map((group) => group.padStart(4, "0"))
+    .join("");

@@ -23,13 +23,13 @@ const pool: PoolFile = {
   updatedAt: "",
 };
 
-test("a node that is to grow says so when it knows no cluster", () => {
+test("a node that is to grow says so when it knows no cluster", async () => {
   const growing = {
     ...newProvisioning("complete", "g", { instance: "1" }),
     growing: true,
   } as const;
   const health = new Health();
-  const grower = nodeGrower({
+  const grower = await nodeGrower({
     warmAddresses: 6,
     admission: { onAll: never },
     addresses: new ServedAddresses(withProvisioning(pool, growing), () => []),

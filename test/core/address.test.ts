@@ -103,6 +103,7 @@ describe("numbers", () => {
     fc.assert(
       fc.property(fc.oneof(fc.ipV6(), zeros), (text) => {
         expect(ip(text)).toBe(new Address6(text).correctForm());
+        expect(ipToNumber(ip(text))).toBe(new Address6(text).bigInt());
         expect(ipFromNumber(6, ipToNumber(ip(text)))).toBe(ip(text));
         expect(ipFamily(ip(text))).toBe(6);
       }),

@@ -15,12 +15,12 @@ vm.Script = class extends vm.Script {
 };`;
 
 /** A copy of the command whose real launcher starts Node with the reporter. */
-async function copyOfCommand(folder: string) {
+async function copyOfCommand(folder: string, reporter = REPORTER) {
   await cp(DIST, folder, {
     recursive: true,
     filter: (name) => !/\.(map|deb|gz|tar)$|\/(parts|share|bench)$/.test(name),
   });
-  await writeFile(join(folder, "reporter.cjs"), REPORTER);
+  await writeFile(join(folder, "reporter.cjs"), reporter);
   await cp(join(folder, "cocoon-net"), join(folder, "bin/node"));
   await writeFile(
     join(folder, "bin/node"),
@@ -58,4 +58,18 @@ test("V8 accepts both caches with the launcher's flags, and a missing or foreign
   expect(await run("version")).toMatchObject(printed(true));
   for (const cache of caches) await rm(cache);
   expect(await run("version")).toMatchObject(printed(undefined));
+});
+
+test("the daemon loads its features on demand, also after an upgrade has deleted their file", async () => {
+  await using folder = await temporaryFolder();
+  const upgrade = `const fs = require("node:fs");
+vm.Script = class extends vm.Script {
+  constructor(...given) {
+    for (const file of fs.globSync(__dirname + "/modules/features-*.js")) fs.rmSync(file);
+    super(...given);
+  }
+};`;
+  const { run } = await copyOfCommand(folder.path, REPORTER + upgrade);
+  const { stderr } = await run("daemon", "--register", "--state-dir", join(folder.path, "state"));
+  expect(stderr).toMatch(/^(rejected: false\n){2}cocoon-net: .*store/);
 });
