@@ -1,7 +1,7 @@
 # Every job of the project by its name; the work itself is in scripts, so that this page stays a list.
 SHELL := /bin/sh
 .DEFAULT_GOAL := help
-.PHONY: help setup build test test-slow test-kubernetes test-systemd test-platforms test-full fresh-machine simulate torture torture-containerd torture-cluster torture-long torture-long-node torture-long-cluster torture-long-planted torture-long-moves demo demo-gke demo-volcengine demo-cluster demo-reclaim demo-pools lint fmt check bench bench-compare cost cost-check cost-record fuzz package push load clean
+.PHONY: help setup build test test-slow test-kubernetes test-systemd test-platforms test-full fresh-machine simulate torture torture-containerd torture-cluster torture-long demo demo-gke demo-volcengine demo-cluster demo-reclaim demo-pools lint fmt check bench bench-compare cost cost-check cost-record fuzz package push load clean
 export PATH := $(CURDIR)/node_modules/.bin:$(PATH):/usr/local/sbin:/usr/sbin:/sbin
 
 help: ## Show this list
@@ -59,25 +59,8 @@ torture-cluster: setup build ## Torture a cluster: partitions, deaths, stopped c
 	@test/setup/lane.sh node test/torture/cluster/local-nodes.ts
 	@test/setup/lane.sh node test/torture/cluster/long.ts
 
-torture-long: setup build ## The same with planted bugs for all of it to find, one part for every two processors (as root, some hours on two)
-	@$(MAKE) --no-print-directory --jobs $$((($$(nproc) + 1) / 2)) --keep-going torture-long-node torture-long-planted torture-long-cluster torture-long-moves simulate
-
-# The simulated runs only compute. They yield to the clusters, whose sessions end after 2 s.
-torture-long-node:
-	@nice -n 5 node test/torture/mutate.ts
-	@nice -n 5 test/setup/lane.sh $(MAKE) --no-print-directory --old-file setup --old-file build torture
-	@test/setup/lane.sh $(MAKE) --no-print-directory --old-file setup --old-file build torture-containerd
-
-# The rounds of both runs add up.
-torture-long-cluster:
-	@test/setup/lane.sh node test/torture/cluster/long.ts --failure dist/reports/$@-failure
-
-torture-long-planted:
-	@test/setup/lane.sh node test/torture/cluster/find-planted.ts
-	@test/setup/lane.sh node test/torture/cluster/long.ts --failure dist/reports/$@-failure
-
-torture-long-moves:
-	@test/setup/lane.sh node test/torture/cluster/local-nodes.ts
+torture-long: setup build ## Run every torture at a smaller size, the simulation, and all planted bugs (as root, about 35 minutes on two cores)
+	@node test/torture/long.ts
 
 demo: ## Show a throwaway node at work: a container, a virtual machine, a killed broker (as root)
 	@test/demo/demo.sh

@@ -1,5 +1,5 @@
 // Plants bugs one by one in the program that the tortured nodes run, and checks that each one's rule reports it. As root.
-// node test/torture/cluster/find-planted.ts [--steps n] [--only pattern] [--seed n] [--jobs n]
+// node test/torture/cluster/find-planted.ts [--minutes n] [--only pattern] [--seed n] [--jobs n]
 
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -15,6 +15,8 @@ const LANE = join(import.meta.dirname, "../../setup/lane.sh");
 const LOCAL = join(import.meta.dirname, "local-nodes.ts");
 /** Of a plan for one bug: milliseconds between two steps, and steps. */
 const [GAP, ROUND] = ["2500", "12"];
+/** Each kind of supply, and two nodes that survive the death of two. */
+const NODES = "4";
 /** Another failure may end a run before the bug's own rule is broken. The next run has the next seed. */
 const MOST_RUNS = 3;
 /** Lines of such a failure that are printed. */
@@ -24,7 +26,8 @@ const THROWN = /^\w*Error: /;
 
 const { values } = parseArgs({
   options: {
-    steps: { type: "string", default: "300" },
+    /** No round begins after this time, and the bug counts as missed. */
+    minutes: { type: "string", default: "3" },
     only: { type: "string", default: "" },
     /** Bugs that are looked for at the same time. */
     jobs: { type: "string", default: "2" },
@@ -61,13 +64,16 @@ async function torture(
   program: string,
   seed: number,
 ): Promise<readonly string[]> {
-  const both = ["--seed", String(seed), "--steps", values.steps];
   const rounds = join(program, `../rounds-${seed}.jsonl`);
   const own = ["--rounds", rounds, "--failure", `${program}.failure-${seed}`];
   const short = ["--least", "0", "--whole", "--impatient", "--gap", GAP, "--round", ROUND];
+  const size = ["--nodes", NODES, "--minutes", values.minutes];
   const words =
-    troubles === "local" ? [LOCAL] : [LONG, ...own, ...short, "--kinds", troubles.join(",")];
-  const { code, stdout, stderr } = await start([LANE, process.execPath, ...words, ...both], {
+    troubles === "local"
+      ? [LOCAL, "--only", "migration, none", "--steps", "5"]
+      : [LONG, ...own, ...short, ...size, "--kinds", troubles.join(",")];
+  const command = [LANE, process.execPath, ...words, "--seed", String(seed)];
+  const { code, stdout, stderr } = await start(command, {
     env: { TORTURE_PROGRAM: program, NODE_COMPILE_CACHE: join(program, "../compiled") },
   }).exited;
   if (code === 0) return [];

@@ -1,4 +1,4 @@
-// Tortures routes and moves on platform `local`: VMs migrate while brokers, hosts, the store and its keys fail. As root, in a lane.
+// Tortures routes and moves on platform `local`: VMs migrate while brokers, hosts, routes and keys of the store fail. As root, in a lane.
 // node test/torture/cluster/local-nodes.ts [--steps n] [--seed n] [--only regex]. TORTURE_STORE=redis: the store is a Redis.
 
 import { setTimeout as delay } from "node:timers/promises";

@@ -17,7 +17,7 @@ async function bodyOf<Body>({ broker }: LocalNode, path: string): Promise<Partia
   return (await broker.ask("GET", path).catch(() => undefined))?.body ?? {};
 }
 
-export async function leased(node: LocalNode): Promise<Map<string, number>> {
+async function leased(node: LocalNode): Promise<Map<string, number>> {
   type Leases = { leases: { ip: string; state: string; sequence: number }[] };
   const { leases = [] } = await bodyOf<Leases>(node, "/v1/leases");
   return new Map(

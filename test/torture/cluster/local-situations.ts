@@ -1,6 +1,5 @@
 // What happens to VMs and their hosts on platform `local`. The operator runs only the commands of docs/migration.md.
 
-import { cp, rm } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import { ROUTER } from "#test/demo/site.ts";
 import { dhcpClient } from "#test/demo/tenant.ts";
@@ -8,8 +7,7 @@ import { openVms } from "#test/kit/guest-wire.ts";
 import type { LocalNode } from "#test/kit/local-cluster.ts";
 import { announce, runVm } from "#test/kit/running-vm.ts";
 import { openTap } from "#test/kit/tap.ts";
-import { temporaryFolder } from "#test/kit/temporary-folder.ts";
-import { leased, makePeace, requireNo } from "./local-rules.ts";
+import { makePeace, requireNo } from "./local-rules.ts";
 import { TROUBLES } from "./local-troubles.ts";
 import { Broken, type Vm, type World, nameVm, run } from "./local-world.ts";
 
@@ -172,25 +170,5 @@ export const SITUATIONS: Record<string, Situation> = {
     const dead = await loseHost(world);
     await world.powerOn(dead, `takeover ${dead.name} --confirm-powered-off --yes`);
     for (const vm of world.vmsOn(dead)) await boot(vm, dead);
-  },
-
-  async "store restored"(world) {
-    const { store, random, vms } = world;
-    await using backup = await temporaryFolder();
-    await store.kill();
-    await cp(store.folder, backup.path, { recursive: true });
-    await store.start();
-    const moved = new Set([random.pick(vms), random.pick(vms)]);
-    for (const vm of moved) await world.migrate(vm, world.otherThan(vm.node));
-    await makePeace(world);
-    await store.kill();
-    await rm(store.folder, { recursive: true });
-    await cp(backup.path, store.folder, { recursive: true });
-    await store.start();
-    for (const { node, nics } of moved)
-      for (const { ip } of nics) {
-        await awaitCopy(node, ip);
-        if (!(await leased(node)).has(ip)) throw new Broken(`${node.name} gave ${ip} up`);
-      }
   },
 };

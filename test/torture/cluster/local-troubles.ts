@@ -21,23 +21,6 @@ export const TROUBLES: Record<string, (world: World) => Promise<boolean>> = {
     await broker.start();
     return true;
   },
-  async "broker stands still"({ random, nodes }) {
-    const pid = random.pick(nodes).broker.pid();
-    const [before, lasts] = [random.below(200), 3 * random.below(LONGEST)];
-    await delay(before);
-    process.kill(pid, "SIGSTOP");
-    await delay(lasts);
-    process.kill(pid, "SIGCONT");
-    return false;
-  },
-  async "store killed"({ random, store }) {
-    const [before, lasts] = [random.below(200), random.below(LONGEST)];
-    await delay(before);
-    await store.kill();
-    await delay(lasts);
-    await store.start();
-    return false;
-  },
   async "key deleted"({ random, site, store, vms }) {
     const { ip } = random.pick(random.pick(vms).nics);
     await delay(random.below(200));

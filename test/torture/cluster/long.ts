@@ -1,7 +1,7 @@
 // Tortures clusters by hand, as root, after make build: until all runs together have done enough to them, or a rule is broken.
 // TORTURE_STORE=redis: their store is a Redis with a replica, and no etcd.
 // node test/torture/cluster/long.ts [--steps n] [--minutes n] [--seed n] [--rounds file] [--failure folder] [--replay file] [--whole]
-//   [--round steps] [--gap ms] [--kinds list] [--impatient]
+//   [--round steps] [--gap ms] [--kinds list] [--nodes n] [--impatient]
 
 import { testSeed } from "#test/kit/seed.ts";
 import { readFileSync } from "node:fs";
@@ -49,6 +49,7 @@ const { values } = parseArgs({
     round: { type: "string", default: "150" },
     gap: { type: "string", default: String(GAP) },
     kinds: { type: "string", default: "" },
+    nodes: { type: "string", default: String(NODES) },
     /** A failure is not made shorter. */
     whole: { type: "boolean", default: false },
     /** A broken rule ends the process in the middle of a round. Needs a lane of its own, which ends the machines. */
@@ -82,11 +83,12 @@ async function torture(): Promise<void> {
   const begun = performance.now();
   const isOver = (): boolean => {
     const counts = countsOf(readRounds(values.rounds));
-    // An everyday event comes once a round.
+    // Everyday events and resets come only once or a few times in a round.
     const isEnough =
       sumOf(counts.values()) >= Number(values.steps) &&
       [...counts].every(
-        ([kind, count]) => count >= Number(values.least) / (isEveryday(kind) ? 10 : 1),
+        ([kind, count]) =>
+          count >= Number(values.least) / (isEveryday(kind) || kind === RESET ? 10 : 1),
       );
     return isEnough || performance.now() - begun > Number(values.minutes) * 60_000;
   };
@@ -120,7 +122,7 @@ async function liveOnce(
   isOver: () => boolean,
 ): Promise<Broken | undefined> {
   const worldSeed = episodeSeed(seed, life);
-  await using world = await World.begin(worldSeed);
+  await using world = await World.begin(worldSeed, Number(values.nodes));
   using _watch = values.impatient ? exitWhenBroken(world, seed) : undefined;
   const operations: Step[] = [];
   for (let round = 0; round < ROUNDS && !isOver(); round++) {
@@ -136,7 +138,7 @@ async function liveOnce(
     const found = await runNoted(world, steps);
     if (found.length === 0) continue;
     const broken = {
-      plan: { seed: worldSeed, nodes: NODES, operations },
+      plan: { seed: worldSeed, nodes: world.nodes.length, operations },
       message: found.join("\n"),
     };
     await keepFailure(values.failure, world, broken);

@@ -119,12 +119,13 @@ export const everydaySteps = (random: Random, only: readonly string[]): readonly
     lasts: 0,
   }));
 
-/** Behind the other steps of a round, some at a time: all nodes come back after each of them. */
+/** The last steps of a round: the store is restored, emptied and restored again. The simulation plays longer series. */
 export const resets = (random: Random): readonly Step[] =>
-  Array.from({ length: 5 + random.below(6) }, () => ({
+  [0, 1, 0].map((variant) => ({
     after: 0,
     kind: "store put back",
     ...whereAndHow(random),
+    variant,
     lasts: random.below(LONGEST / 2),
   }));
 

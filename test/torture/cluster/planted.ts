@@ -1,4 +1,4 @@
-// Bugs to plant in a cluster, one at a time: each is a small change of the source that a careless hand could have made.
+// Bugs to plant in a cluster of real processes, one at a time. Those that the simulation finds are in test/simulation/planted.ts.
 
 import { type Planted, edit } from "#test/torture/planted.ts";
 import type { Kind } from "./plan.ts";
@@ -99,28 +99,10 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
     ],
   },
   {
-    bug: "a known node writes over the new owner of its block",
-    troubles: ["block given twice"],
-    reportedAs: /allocates from another node's block|got \S+, which \S+ had/,
-    edits: [edit("core/cluster/membership.ts", "other.node !== node", "other.epoch < 0")],
-  },
-  {
     bug: "the brake is off by one",
     troubles: ["two machines die"],
     reportedAs: /nodes were silent together/,
     edits: [edit("core/cluster/brake.ts", "silent >= 2", "silent > 2")],
-  },
-  {
-    bug: "epochs are not compared: who was replaced is a member again",
-    troubles: ["replaced machine returns"],
-    reportedAs: /it is a member again|does not learn that it was replaced|went back from epoch/,
-    edits: [
-      edit(
-        "core/cluster/membership.ts",
-        "!isKnown && identity.epoch > 0 && identity.epoch <= latest",
-        "!isKnown && identity.epoch > latest",
-      ),
-    ],
   },
   {
     bug: "a node that was given up registers as if nothing had been",
@@ -131,32 +113,6 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
         "core/cluster/membership.ts",
         "isKnown && known.status === GIVEN_UP",
         'isKnown && known.status === "" + GIVEN_UP + "?"',
-      ),
-    ],
-  },
-  {
-    bug: "leases are told of by whoever was the member once",
-    troubles: ["node stands still", "cut in both directions"],
-    reportedAs: /when it was the member no more/,
-    edits: [
-      edit(
-        "broker/cluster/lease-mirror.ts",
-        "conditions: [fence], changes",
-        "conditions: [fence].slice(1), changes",
-      ),
-    ],
-  },
-  {
-    bug: "a write to the store that failed is forgotten",
-    troubles: ["cut in both directions", "member of the store killed"],
-    reportedAs: /the store lacks|only the store has/,
-    edits: [
-      // Whoever registers again compares everything, which makes up for it.
-      edit("broker/cluster/member-loops.ts", "options.mirror.restart();", ""),
-      edit(
-        "broker/cluster/lease-mirror.ts",
-        "for (const ip of ips) this.#changed.add(ip);\n        this.restart();",
-        "",
       ),
     ],
   },
