@@ -22,10 +22,10 @@ const addressSets = (family: 4 | 6) => {
     senders: { ...common, set: `senders${family}`, leadsTo: "from" },
     receivers: { ...common, set: `receivers${family}`, leadsTo: "to" },
     askers: { ...common, set: `askers${family}`, leadsTo: "resolve" },
+    /** All other leased addresses. They have the node's default unless they are in `free`. */
+    usual: { ...common, set: `usual${family}` },
     /** The addresses of pods, and of VMs whose own policy is `open`. */
     free: { ...common, set: `free${family}` },
-    /** The addresses that have the node's default. */
-    usual: { ...common, set: `usual${family}` },
     /** The own addresses of VMs that share a floating address. */
     partners: { ...common, set: `partners${family}` },
     /** The addresses of all restricted VMs. A VM with an address from CNI may use any MAC. */

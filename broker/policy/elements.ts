@@ -13,7 +13,7 @@ export interface Standing {
 
 export function addressElements(ip: Ip, { own, isRestricted }: Standing): PolicyElement[] {
   const { senders, receivers, askers, free, usual, diverted } = ADDRESS_SETS[ipFamily(ip)];
-  if (own === OPEN) return [{ set: free, key: ip }];
+  if (own === OPEN) return [usual, free].map((set) => ({ set, key: ip }));
   return [
     ...(own === undefined
       ? [{ set: usual, key: ip }]

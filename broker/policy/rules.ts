@@ -70,8 +70,10 @@ function endRules(rules: PolicyRules, field: "saddr" | "daddr"): readonly string
   const isSender = field === "saddr";
   const map = isSender ? "senders" : "receivers";
   const own = FAMILIES.map(({ family, ip }) => `${ip} ${field} vmap @${map}${family}`);
+  const isOpenByDefault = rules.defaultPolicy === OPEN;
   const others = FAMILIES.flatMap(({ family, ip }) => [
-    `${ip} ${field} @free${family} return`,
+    // An open default needs no exceptions, which saves each packet a lookup.
+    ...(isOpenByDefault ? [] : [`${ip} ${field} @free${family} return`]),
     ...within(rules.subnets, family).map(
       (subnets) => `${ip} ${field} != @usual${family} ${ip} ${field} ${subnets} goto unleased`,
     ),
@@ -88,7 +90,7 @@ function endRules(rules: PolicyRules, field: "saddr" | "daddr"): readonly string
     ...own,
     ...(isSender ? [`ether saddr @confined goto from_${CLOSED}`] : []),
     ...others,
-    ...(rules.defaultPolicy === OPEN ? [] : byDefault),
+    ...(isOpenByDefault ? [] : byDefault),
   ];
 }
 
