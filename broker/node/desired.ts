@@ -264,11 +264,12 @@ function forwardRules(network: NodeNetwork): readonly string[] {
       `-i ${bridge} -o ${nic} -j ACCEPT`,
       `-i ${nic} -o ${bridge} -j ACCEPT`,
     ]),
-    `-i ${bridge} -o ${bridge} -j ACCEPT`,
     ...named(exits).flatMap((nic) => [
       `-i ${bridge} -o ${nic} -j ACCEPT`,
       `-i ${nic} -o ${bridge} -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT`,
     ]),
+    // Most packets enter or leave the node, and each earlier rule costs them time.
+    `-i ${bridge} -o ${bridge} -j ACCEPT`,
     // A router outside the cluster still sends a moved address, and its VM's source prefixes, to the node of its block.
     ...named([...new Set([...primary, ...between])]).flatMap((nic) =>
       [...lentSubnets(network), ...ofFamily(network, network.peerSources ?? [])].map(

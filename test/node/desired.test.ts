@@ -61,9 +61,9 @@ it("secondary NICs carry the VPC unmasked; through the primary one only answers 
     [
       "-i cni0 -o eth1 -j ACCEPT",
       "-i eth1 -o cni0 -j ACCEPT",
-      "-i cni0 -o cni0 -j ACCEPT",
       "-i cni0 -o eth0 -j ACCEPT",
       "-i eth0 -o cni0 -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT",
+      "-i cni0 -o cni0 -j ACCEPT",
     ],
     ["-s 10.9.0.0/24 -o eth1 -j RETURN", "-s 10.9.0.0/24 ! -o cni0 -j MASQUERADE"],
   ]);
