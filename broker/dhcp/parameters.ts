@@ -3,12 +3,11 @@
 import { ipFromNumber } from "#core/address/address.ts";
 import { netmask, prefixLast } from "#core/address/prefix.ts";
 import { bootFileFor } from "./boot.ts";
-import { routesFor } from "./classless-routes.ts";
+import { defaultRouter, routesFor } from "./classless-routes.ts";
 import { withoutUpdates } from "./client-fqdn.ts";
 import type { DhcpRequest } from "./message.ts";
 import type { OptionField } from "./option-fields.ts";
 import { fieldOf, options } from "./options.ts";
-import { UNSPECIFIED } from "./reply.ts";
 import { type DhcpSettings, ETHERNET_MTU } from "./settings.ts";
 
 /** What a client gets that sends no option 55. */
@@ -40,11 +39,7 @@ export function createParameters(
 
 /** The netmask first (clients without it guess a class) and even when nothing is asked for. */
 function alwaysSent({ serverId, subnet, dns, routes }: DhcpSettings): OptionField[] {
-  // A default route among the routes also applies to clients that do not request them.
-  const { router = serverId } =
-    routesFor(routes, subnet, serverId).find(
-      (route) => route.destination.length === 0 && route.router !== UNSPECIFIED,
-    ) ?? {};
+  const router = defaultRouter(routes, subnet, serverId);
   const fields = [fieldOf(options.subnetMask, netmask(subnet)), fieldOf(options.routers, [router])];
   if (dns.length > 0) fields.push(fieldOf(options.domainNameServers, dns));
   return fields;

@@ -63,86 +63,143 @@ export interface LoggedFramesOptions {
 }
 
 export function handleLoggedFrame(frame: LoggedFrame, options: LoggedFramesOptions): void {
-  const { ports, problems, ipv6 } = options;
+  const { ports, problems } = options;
   const { links, table } = ports.bridge;
-  const { port, mac, vlan, etherType } = frame;
+  const { port, mac, vlan } = frame;
   const prefix = frame.prefix as ReportPrefix;
   if (links.bridge === undefined || !links.isOnBridge(links.get(port))) return;
-  // A fork wakes with the MAC and address of its parent. Its frames must count as no evidence about the parent.
-  if ((table.tiedMac(port) ?? mac) !== mac && prefix !== "flood") {
-    if (prefix !== "solicit" && prefix !== "local")
-      problems.dropped({ port, mac, reason: "mac-foreign" });
-    return;
-  }
-  if (prefix === "solicit") return vlan === undefined ? options.solicited?.(frame) : undefined;
-  const source = ipv6 && etherType === ETH_P_IPV6 ? ipv6At(frame, IPV6_SOURCE) : undefined;
-  if (prefix === "local") {
-    const local = source === "::" ? ipv6At(frame, IPV6_TARGET) : source;
-    return local && vlan === undefined ? ipv6?.locals.claim(port, local) : undefined;
-  }
-  // A twin counts as its IPv4 address.
-  const { ip = source && ipv6?.ipv4Of(source) } = addressesIn(frame);
   if (prefix === "flood") {
     options.flooded();
     return problems.flooding(port, mac);
   }
-  if (prefix === "unleased") return ports.tell(mac, port, ip);
-  if (prefix === "peer") return void checkPeer(frame, ip, options).catch(options.trouble);
-  if (prefix === "source" && vlan !== undefined)
-    return problems.dropped({ port, mac, reason: "vlan", number: vlan });
-  if (ip !== undefined && ports.bridge.leases.holds(mac, ip)) {
-    const verdict = ports.claim(port, mac);
-    if (verdict.kind !== "refused") ports.place(port, mac);
-    else if (verdict.reason !== "no-port")
-      problems.dropped({ port, mac, ip, reason: verdict.reason });
-    // The frame was dropped while an earlier one was getting the lease.
-    if (prefix === "source" && verdict.kind !== "refused") answerForGateway(frame, options);
-  } else if (prefix === "taken") {
-    const isBridge = mac === links.bridge.mac;
+  // A fork wakes with the MAC and address of its parent. Its frames must count as no evidence about the parent.
+  const isForeign = (table.tiedMac(port) ?? mac) !== mac;
+  if (prefix === "solicit" || prefix === "local")
+    return isForeign || vlan !== undefined ? undefined : handleIpv6(frame, options);
+  if (isForeign) return problems.dropped({ port, mac, reason: "mac-foreign" });
+  const sender = senderOf(frame, options.ipv6);
+  switch (prefix) {
+    case "unleased":
+      return ports.tell(mac, port, sender.ip);
+    case "peer":
+      return void checkPeer(frame, sender.ip, options).catch(options.trouble);
+    case "source":
+      return handleWrongSource(frame, sender, options);
+    case "taken":
+      return handleTakenMac(frame, sender.ip, options);
+    default:
+      return void placeHolder(frame, sender.ip, options);
+  }
+}
+
+interface SenderAddress {
+  /** A twin counts as its IPv4 address. */
+  readonly ip: Ip | undefined;
+  /** The source of an IPv6 packet, while IPv6 is on. */
+  readonly source6: Ip | undefined;
+}
+
+function senderOf(frame: LoggedFrame, ipv6: Ipv6Frames | undefined): SenderAddress {
+  const source6 = ipv6 && frame.etherType === ETH_P_IPV6 ? ipv6At(frame, IPV6_SOURCE) : undefined;
+  const { ip = source6 && ipv6?.ipv4Of(source6) } = addressesIn(frame);
+  return { ip, source6 };
+}
+
+/** A router solicitation, or the first use of a link-local address. */
+function handleIpv6(frame: LoggedFrame, { ipv6, solicited }: LoggedFramesOptions): void {
+  if (frame.prefix === "solicit") return solicited?.(frame);
+  const { source6 } = senderOf(frame, ipv6);
+  const local = source6 === "::" ? ipv6At(frame, IPV6_TARGET) : source6;
+  if (local !== undefined) ipv6?.locals.claim(frame.port, local);
+}
+
+/** Puts a MAC that sends from its own address on the frame's port, if it may use that port. */
+function placeHolder(
+  { port, mac }: LoggedFrame,
+  ip: Ip | undefined,
+  { ports, problems }: LoggedFramesOptions,
+): "placed" | "refused" | "no-holder" {
+  if (ip === undefined || !ports.bridge.leases.holds(mac, ip)) return "no-holder";
+  const verdict = ports.claim(port, mac);
+  if (verdict.kind !== "refused") ports.place(port, mac);
+  else if (verdict.reason !== "no-port")
+    problems.dropped({ port, mac, ip, reason: verdict.reason });
+  return verdict.kind === "refused" ? "refused" : "placed";
+}
+
+/** The kernel had the frame's MAC on another port. */
+function handleTakenMac(frame: LoggedFrame, ip: Ip | undefined, options: LoggedFramesOptions): void {
+  const { ports, problems } = options;
+  const { links, table } = ports.bridge;
+  const { port, mac } = frame;
+  const isElsewhere = (): boolean => (table.holder(mac) ?? port) !== port;
+  if (placeHolder(frame, ip, options) === "no-holder") {
+    const isBridge = mac === links.bridge?.mac;
     links.refresh(table.holder(mac) ?? port);
-    if (isBridge || (table.holder(mac) ?? port) !== port)
+    if (isBridge || isElsewhere())
       problems.dropped({ port, mac, reason: "mac-in-use", isLeftover: isLeftover(frame) });
-  } else if (prefix === "source") {
-    ports.tell(mac, port, ip);
-    // QEMU announces a resumed or migrated VM this way. The VM loses nothing.
-    if (etherType === ETH_P_RARP) return;
-    if (ip === undefined && source !== undefined)
-      return problems.dropped({
-        port,
-        mac,
-        ip: source,
-        reason: "address",
-        isLeftover: isLeftover(frame),
-      });
-    if (ip === undefined)
-      return problems.dropped({ port, mac, reason: "protocol", number: etherType });
-    const lessee = ports.bridge.leases.macOf(ip);
-    const { askedFor } = addressesIn(frame);
-    const drop = {
-      port,
-      mac,
-      ip,
-      askedFor,
-      twin: source,
-      reason: "address",
-      isLeftover: isLeftover(frame),
-      lessee,
-    } as const;
-    const leased = options.leaseStatic?.({ port, mac, ip });
-    const finish = (isLeased: boolean): void => {
-      if (!isLeased) problems.dropped(drop);
-      answerForGateway(frame, options);
-    };
-    // A static VM sends as soon as it has the answer, so its lease must be in force by then.
-    if (leased === undefined) finish(false);
-    else void leased.then(finish).catch(options.trouble);
   }
   // The kernel reports a lost carrier up to a second late. A VM that changed ports meanwhile need not ask twice.
-  if (prefix !== "taken" || ip === undefined || (table.holder(mac) ?? port) !== port) return;
-  const request = etherType === ETH_P_IP && vlan === undefined ? requestIn(frame) : undefined;
+  if (ip !== undefined && !isElsewhere()) serveDropped(frame, ip, options);
+}
+
+function serveDropped(frame: LoggedFrame, ip: Ip, { ports, serve }: LoggedFramesOptions): void {
+  const isPlainIpv4 = frame.etherType === ETH_P_IP && frame.vlan === undefined;
+  const request = isPlainIpv4 ? requestIn(frame) : undefined;
   if (request === undefined) return;
   ports.sync();
-  options.serve(request, ip, port);
+  serve(request, ip, frame.port);
+}
+
+/** The source check dropped the frame. */
+function handleWrongSource(
+  frame: LoggedFrame,
+  { ip, source6 }: SenderAddress,
+  options: LoggedFramesOptions,
+): void {
+  const { ports, problems } = options;
+  const { port, mac, vlan, etherType } = frame;
+  if (vlan !== undefined) return problems.dropped({ port, mac, reason: "vlan", number: vlan });
+  const holder = placeHolder(frame, ip, options);
+  // The frame was dropped while an earlier one was getting the lease.
+  if (holder === "placed") answerForGateway(frame, options);
+  if (holder !== "no-holder") return;
+  ports.tell(mac, port, ip);
+  // QEMU announces a resumed or migrated VM this way. The VM loses nothing.
+  if (etherType === ETH_P_RARP) return;
+  if (ip !== undefined) leaseOrReport(frame, ip, source6, options);
+  else if (source6 === undefined)
+    problems.dropped({ port, mac, reason: "protocol", number: etherType });
+  else
+    problems.dropped({ port, mac, ip: source6, reason: "address", isLeftover: isLeftover(frame) });
+}
+
+/** The sender has no lease of its address. It gets one if the address is reserved for it or was its last. */
+function leaseOrReport(
+  frame: LoggedFrame,
+  ip: Ip,
+  twin: Ip | undefined,
+  options: LoggedFramesOptions,
+): void {
+  const { port, mac } = frame;
+  const drop = {
+    port,
+    mac,
+    ip,
+    askedFor: addressesIn(frame).askedFor,
+    twin,
+    reason: "address",
+    isLeftover: isLeftover(frame),
+    lessee: options.ports.bridge.leases.macOf(ip),
+  } as const;
+  const leased = options.leaseStatic?.({ port, mac, ip });
+  const finish = (isLeased: boolean): void => {
+    if (!isLeased) options.problems.dropped(drop);
+    answerForGateway(frame, options);
+  };
+  // A static VM sends as soon as it has the answer, so its lease must be in force by then.
+  if (leased === undefined) finish(false);
+  else void leased.then(finish).catch(options.trouble);
 }
 
 /** A restored VM needs the gateway's MAC to renew. The kernel must not answer, because it would learn the sender's address. */

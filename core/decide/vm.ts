@@ -7,7 +7,8 @@ import { type Decision, unchanged } from "./effects.ts";
 import type { ReleaseReason } from "#core/events.ts";
 import { countQuarantined } from "#core/ledger/handed-over.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
-import { type GuestDetails, type GuestOwner, dhcp6End } from "#core/ledger/lease.ts";
+import { type ContainerLease, type GuestDetails, type GuestLease, type GuestOwner, type Lease, dhcp6End } from "#core/ledger/lease.ts";
+import type { Reservation } from "#core/ledger/reservations.ts";
 import { STATIC_POOL, isServed, leasePoolOf } from "#core/ledger/static-hosts.ts";
 import {
   COOLING_TIME,
@@ -131,76 +132,122 @@ export function decideBind(
   request: BindRequest,
   moment: DecisionTime,
 ): Decision<BindOutcome> {
-  const { mac, ip, mode, seconds } = request;
-  const name = nameOfRequest(request);
+  const { mac, ip, seconds } = request;
   const refuse = (reason: string) =>
     unchanged<BindOutcome>({ kind: "refused", reason }, [
-      { event: "dhcp.refused", mac, reason, ...name },
+      { event: "dhcp.refused", mac, reason, ...nameOfRequest(request) },
     ]);
   const family = ipFamily(ip);
   const container = containerOf(ledger, pool, mac, family);
-  if (container !== undefined) {
-    if (container.ip !== ip) return refuse(`this interface got ${container.ip} by CNI`);
-    const draft = new Draft(ledger);
-    if (container.routed) draft.route(ip, mac);
-    const { owner } = container;
-    draft.events.push({ event: "lease.bound", ip, owner, pool: container.pool, renewed: true });
-    return draft.decision({ kind: "bound", ip, seconds });
-  }
+  if (container !== undefined)
+    return container.ip === ip
+      ? confirmContainer(ledger, container, request)
+      : refuse(`this interface got ${container.ip} by CNI`);
   const held = ledger
     .heldByGuest(mac)
     .find(
       (lease) => [pool.name, STATIC_POOL].includes(lease.pool) && ipFamily(lease.ip) === family,
     );
-  const found = ledger.foundWithMac(mac).find((lease) => lease.ip === ip);
-  const stays = request.ipv6 === true && isUsedByIpv4(held);
-  const mayMove = mode === "selecting" || mode === "rapid-commit" || found !== undefined;
-  if (held !== undefined && held.ip !== ip && (stays || !mayMove)) {
-    return refuse("the VM's lease is for another address");
-  }
-  const reserved = reservedAddress(ledger, pool, mac, request.cocoon);
-  const obstacle = reserved === ip ? undefined : obstacleTo(ledger, pool, mac, ip);
+  const standing = {
+    held,
+    found: ledger.foundWithMac(mac).find((lease) => lease.ip === ip),
+    reserved: reservedAddress(ledger, pool, mac, request.cocoon),
+  };
+  const obstacle = obstacleToBind(ledger, pool, request, standing);
   if (obstacle !== undefined) return refuse(obstacle);
-  // A running VM keeps its address. It moves to a new reservation when it next starts its network.
-  const isRunning = held !== undefined && (stays || mode === "renewing" || mode === "rebinding");
-  if ((reserved ?? ip) !== ip && !isRunning) return refuse(`${reserved} is reserved for this VM`);
-  if (request.additional === true && isOfLastTenth(ledger, pool, ip))
-    return refuse("the last tenth of the pool is kept for the first MAC of each port");
   // DHCPv6 clients renew every few minutes. Until half of the lifetime has passed, they get the rest of it without a commit.
-  const left = Math.floor((dhcp6End(held) - moment.now) / 1_000);
-  if (request.ipv6 === true && held?.ip === ip && left > seconds / 2)
-    return unchanged({ kind: "bound", ip, seconds: Math.min(left, seconds) });
+  if (request.ipv6 === true && held?.ip === ip) {
+    const left = Math.floor((dhcp6End(held) - moment.now) / 1_000);
+    if (left > seconds / 2)
+      return unchanged({ kind: "bound", ip, seconds: Math.min(left, seconds) });
+  }
+  return grantLease(ledger, pool, request, standing, moment.now);
+}
+
+/** What the ledger has for the MAC of a REQUEST. */
+interface Standing {
+  /** Its lease in the requested address's family. */
+  readonly held: GuestLease | undefined;
+  /** The requested address, if that was found in use by this MAC. */
+  readonly found: Lease | undefined;
+  readonly reserved: Ip | undefined;
+}
+
+/** An interface that got its address by CNI is told the same address. Its lease does not change. */
+function confirmContainer(
+  ledger: Ledger,
+  { ip, owner, pool, routed }: ContainerLease,
+  { mac, seconds }: BindRequest,
+): Decision<BindOutcome> {
   const draft = new Draft(ledger);
+  if (routed) draft.route(ip, mac);
+  draft.events.push({ event: "lease.bound", ip, owner, pool, renewed: true });
+  return draft.decision({ kind: "bound", ip, seconds });
+}
+
+/** Why the REQUEST gets a NAK. The first reason wins. */
+function obstacleToBind(
+  ledger: Ledger,
+  pool: Pool,
+  { mac, ip, mode, ipv6, additional }: BindRequest,
+  { held, found, reserved }: Standing,
+): string | undefined {
+  const stays = ipv6 === true && isUsedByIpv4(held);
+  const mayMove = !stays && (SELECTS.includes(mode) || found !== undefined);
+  if (held !== undefined && held.ip !== ip && !mayMove)
+    return "the VM's lease is for another address";
+  const obstacle = reserved === ip ? undefined : obstacleTo(ledger, pool, mac, ip);
+  if (obstacle !== undefined) return obstacle;
+  // A running VM keeps its address. It moves to a new reservation when it next starts its network.
+  const isRunning = held !== undefined && (stays || EXTENDS.includes(mode));
+  if ((reserved ?? ip) !== ip && !isRunning) return `${reserved} is reserved for this VM`;
+  return additional === true && isOfLastTenth(ledger, pool, ip)
+    ? "the last tenth of the pool is kept for the first MAC of each port"
+    : undefined;
+}
+
+const SELECTS: readonly BindMode[] = ["selecting", "rapid-commit"];
+const EXTENDS: readonly BindMode[] = ["renewing", "rebinding"];
+
+/** Writes the lease, and ends the MAC's lease of another address. */
+function grantLease(
+  ledger: Ledger,
+  pool: Pool,
+  request: BindRequest,
+  { held, found, reserved }: Standing,
+  now: Millis,
+): Decision<BindOutcome> {
+  const { mac, ip, seconds } = request;
+  const draft = new Draft(ledger);
+  const renewed = held?.ip === ip;
   // A VM that was found with two addresses shows here which one is from DHCP. It still uses the other.
   if (held !== undefined && found !== undefined)
     draft.put({ ...found, ip: held.ip, sequence: draft.nextSequence() });
-  else if (held !== undefined && held.ip !== ip) draft.release(held, moment.now, "moved");
-  const renewed = held?.ip === ip;
-  const holder = reserved === ip ? ledger.reservations.at(ip)?.holder : undefined;
-  // A VM that only its reservation identifies gets that name as its label.
-  const isUnnamed = holder?.kind === "vm" && (held ?? request.cocoon) === undefined;
-  const vmID = ledger.vms.ofMac(mac)?.name ?? (isUnnamed ? holder.name : held?.guest?.vmID);
-  const lease = leaseFor(draft, pool, { ...request, vmID }, held, moment.now);
+  else if (held !== undefined && !renewed) draft.release(held, now, "moved");
+  const reservation = reserved === ip ? ledger.reservations.at(ip) : undefined;
+  const vmID = ledger.vms.ofMac(mac)?.name ?? labelOf(request, held, reservation);
+  const lease = leaseFor(draft, pool, { ...request, vmID }, held, now);
   draft.put(lease);
-  if (reserved === ip)
-    draft.changes.push(...recordUse(ledger.reservations.at(ip), ip, lease.owner));
-  if (!renewed)
-    draft.changes.push({
-      op: "put",
-      record: {
-        kind: "cursor",
-        cursor: { name: cursorName(pool, placeOfFamily(pool, family)), ip },
-      },
-    });
+  if (reserved === ip) draft.changes.push(...recordUse(reservation, ip, lease.owner));
+  if (!renewed) {
+    const cursor = { name: cursorName(pool, placeOfFamily(pool, ipFamily(ip))), ip };
+    draft.changes.push({ op: "put", record: { kind: "cursor", cursor } });
+  }
   if (lease.routed) draft.route(ip, mac);
-  draft.events.push({
-    event: "lease.bound",
-    ip,
-    owner: { kind: "guest", mac },
-    pool: pool.name,
-    renewed,
-  });
+  draft.events.push({ event: "lease.bound", ip, owner: lease.owner, pool: pool.name, renewed });
   return draft.decision({ kind: "bound", ip, seconds });
+}
+
+/** A lease keeps its label. A VM that only its reservation identifies gets that name. */
+function labelOf(
+  { cocoon }: BindRequest,
+  held: GuestLease | undefined,
+  reservation: Reservation | undefined,
+): string | undefined {
+  if (held !== undefined) return held.guest?.vmID;
+  return cocoon === undefined && reservation?.holder.kind === "vm"
+    ? reservation.holder.name
+    : undefined;
 }
 
 /** For events, so that an operator finds a refusal by name. No decision rests on it. */
