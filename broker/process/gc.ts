@@ -54,12 +54,18 @@ export function createMemoryKeeper(options: MemoryKeeperOptions): Task {
   return createKeeper({ name: "memory", first: period, period, look: async () => look() });
 }
 
-/** The keeper of this process. `trimHeap` gives back what V8 does not hold: buffers, Node's own. */
-export function processMemoryKeeper(trimHeap: () => void, firstPod: Promise<void>): Task {
+/** The memory that V8 does not hold: buffers, the compiler's, and Node's own. */
+export interface NativeHeap {
+  readonly trim: () => void;
+  readonly limit: () => void;
+}
+
+/** The keeper of this process. */
+export function processMemoryKeeper(heap: NativeHeap, firstPod: Promise<void>): Task {
   const keeper = createMemoryKeeper({
     collect() {
       collect();
-      trimHeap();
+      heap.trim();
     },
     busy: processorShare(),
   });
@@ -70,6 +76,7 @@ export function processMemoryKeeper(trimHeap: () => void, firstPod: Promise<void
       // invalidates the code caches, so it waits until the start has loaded its modules.
       await pause(SECOND / 4, signal);
       setFlagsFromString("--no-turbofan");
+      heap.limit();
       void firstPod.then(() => setFlagsFromString(POD_FLAGS));
       await keeper.run(signal);
     },

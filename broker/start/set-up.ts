@@ -10,6 +10,7 @@ import { createSweeper } from "#broker/leasing/sweeper.ts";
 import { bridgeQuestion } from "#broker/linux/evidence/bridge-question.ts";
 import { watchFolders } from "#broker/linux/evidence/folder-watch.ts";
 import { trimHeap } from "#broker/linux/libc.ts";
+import { limitFreeHeap } from "#broker/linux/malloc.ts";
 import { type KernelChange, openWatch } from "#broker/linux/netlink/watch.ts";
 import { processMemoryKeeper } from "#broker/process/gc.ts";
 import { createConflists } from "#broker/setup/conflist-keeper.ts";
@@ -95,7 +96,7 @@ export async function setUp(host: Host): Promise<ReadyNode> {
     statics,
     attached.task,
     ...followVmRecords(host, membership),
-    processMemoryKeeper(trimHeap, firstPod(host)),
+    processMemoryKeeper({ trim: trimHeap, limit: limitFreeHeap }, firstPod(host)),
     ...(network.uplinks === undefined ? [] : [network.uplinks]),
     network.peerRoutes,
     ...cluster.tasks,
