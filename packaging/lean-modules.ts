@@ -47,6 +47,10 @@ export const withoutUnused: Plugin = {
     bundler.onLoad({ filter: /\/sonic-boom\/index\.js$/ }, () => ({
       contents: "module.exports = class {};",
     }));
+    // Only a transport needs the callers' names. For the stack trace, V8 would index every line of the script.
+    bundler.onLoad({ filter: /\/pino\/lib\/caller\.js$/ }, () => ({
+      contents: "module.exports = () => [];",
+    }));
     // pino needs `worker_threads` only for its own destinations.
     bundler.onLoad({ filter: /\/pino\/lib\/tools\.js$/ }, ({ path }) => ({
       contents: readFileSync(path, "utf8").replace(/require\('worker_threads'\)/, "{}"),

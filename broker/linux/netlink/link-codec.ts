@@ -15,11 +15,13 @@ import {
   type NetlinkRequest,
   type Message,
   attribute,
+  attributeEnd,
   attributeStarts,
   flag,
   messageType,
   nested,
   readAttributes,
+  readText,
   text,
   uint32,
 } from "./netlink-codec.ts";
@@ -73,12 +75,11 @@ export function readLink({ type, body }: Message): (LinkEntry & PortLink) | unde
   if (type !== messageType.newLink || body.length < LINK_BYTES) return undefined;
   // A link has more than a hundred attributes, and an ACK may wait for it. Only the wanted ones are read.
   const view = new DataView(body.buffer, body.byteOffset, body.length);
-  const endOf = (at: number): number => at - 4 + view.getUint16(at - 4, true);
   const nestedAt = (at: number | undefined): number[] =>
-    at === undefined ? [] : attributeStarts(body, at, endOf(at));
+    at === undefined ? [] : attributeStarts(body, at, attributeEnd(body, at));
   // The kernel ends each text with one zero.
   const textAt = (at: number | undefined): string =>
-    at === undefined ? "" : body.toString("utf8", at, endOf(at) - 1);
+    at === undefined ? "" : body.toString("utf8", at, attributeEnd(body, at) - 1);
   const number = (at: number | undefined) => (at === undefined ? at : view.getInt32(at, true));
   const isSet = (at: number | undefined): boolean => at !== undefined && body[at] === 1;
   const own = attributeStarts(body, LINK_BYTES, body.length);
@@ -87,7 +88,7 @@ export function readLink({ type, body }: Message): (LinkEntry & PortLink) | unde
   const port = isPort ? nestedAt(details[info.port]) : [];
   const kind = textAt(details[info.kind]);
   const macAt = own[link.mac];
-  const mac = macAt === undefined ? undefined : body.subarray(macAt, endOf(macAt));
+  const hasMac = macAt !== undefined && attributeEnd(body, macAt) === macAt + 6;
   const master = number(own[link.master]);
   const up = (view.getUint32(8, true) & IFF_UP) !== 0;
   return {
@@ -97,7 +98,7 @@ export function readLink({ type, body }: Message): (LinkEntry & PortLink) | unde
     up,
     mtu: number(own[link.mtu]) ?? 0,
     alias: textAt(own[link.alias]),
-    mac: mac?.length === 6 ? macFromBytes(mac) : undefined,
+    mac: hasMac ? macFromBytes(body, macAt) : undefined,
     master,
     bridge: isPort ? master : undefined,
     // A tap that is down keeps its carrier flag, and the kernel does not report when its VM ends.
@@ -110,6 +111,12 @@ export function readLink({ type, body }: Message): (LinkEntry & PortLink) | unde
     peerIndex: (kind === "veth" && number(own[link.peer])) || undefined,
     peerNamespace: number(own[link.peerNamespace]),
   };
+}
+
+/** The link's kind alone, such as `tun`. */
+export function readKind({ body }: Message): string {
+  const details = readAttributes(body, LINK_BYTES).get(link.info);
+  return readText(details && readAttributes(details, 0).get(info.kind));
 }
 
 export function readAddress(message: Message): AddressEntry | undefined {

@@ -112,24 +112,46 @@ export function eachAttribute(
 /** Where each attribute's value starts, by type. For messages with many attributes of which few are read. */
 export function attributeStarts(bytes: Buffer, start: number, end: number): number[] {
   const starts: number[] = [];
-  const view = new DataView(bytes.buffer, bytes.byteOffset, end);
   for (let at = start; at + 4 <= end;) {
-    const length = view.getUint16(at, true);
+    const length = (bytes[at] ?? 0) | ((bytes[at + 1] ?? 0) << 8);
     if (length < 4 || at + length > end) break;
-    starts[view.getUint16(at + 2, true) & 0x3fff] = at + 4;
+    starts[(bytes[at + 2] ?? 0) | (((bytes[at + 3] ?? 0) & 0x3f) << 8)] = at + 4;
     at += (length + 3) & ~3;
   }
   return starts;
 }
 
-/** Attributes behind a fixed part of `fixed` bytes, by type; of a repeated type the last one counts. */
-export function readAttributes(body: Buffer, fixed: number): Map<number, Buffer> {
-  const found = new Map<number, Buffer>();
-  eachAttribute(body, align(fixed), body.length, (type, start, end) =>
-    found.set(type, body.subarray(start, end)),
-  );
-  return found;
+/** Where the value ends that starts at `at`. */
+export const attributeEnd = (bytes: Buffer, at: number): number =>
+  at - 4 + ((bytes[at - 4] ?? 0) | ((bytes[at - 3] ?? 0) << 8));
+
+/** A view of a value costs more than reading a whole message, so it is made only for the values that are asked for. */
+class Attributes {
+  readonly #body: Buffer;
+  readonly #starts: readonly number[];
+
+  constructor(body: Buffer, start: number) {
+    this.#body = body;
+    this.#starts = attributeStarts(body, start, body.length);
+  }
+
+  get(type: number): Buffer | undefined {
+    const at = this.#starts[type];
+    return at === undefined ? undefined : this.#body.subarray(at, attributeEnd(this.#body, at));
+  }
+
+  has(type: number): boolean {
+    return this.#starts[type] !== undefined;
+  }
+
+  keys(): number[] {
+    return Object.keys(this.#starts).map(Number);
+  }
 }
+
+/** Attributes behind a fixed part of `fixed` bytes, by type; of a repeated type the last one counts. */
+export const readAttributes = (body: Buffer, fixed: number): Attributes =>
+  new Attributes(body, align(fixed));
 
 export function attribute(type: number, value: Uint8Array): Buffer {
   const encoded = Buffer.alloc(align(4 + value.length));

@@ -129,7 +129,7 @@ export function readRule(
     matchesAll:
       !inverted &&
       (number(fra.suppress) ?? NOT_SUPPRESSED) === NOT_SUPPRESSED &&
-      [...attributes.keys()].every((name) => NO_SELECTORS.includes(name)),
+      attributes.keys().every((name) => NO_SELECTORS.includes(name)),
   };
 }
 

@@ -9,7 +9,7 @@ import {
   ipv4FromUint,
   ipv4ToUint,
   macFromBytes,
-  macToBytes,
+  writeMac,
 } from "#core/address/address.ts";
 import { AF_INET, AF_INET6 } from "#broker/linux/libc.ts";
 import {
@@ -227,7 +227,7 @@ export function neighbourBody(ip: Ip, link: number, mac?: Mac): Buffer {
   body.writeInt32LE(link, 4);
   body[8] = neighbourState.permanent;
   if (mac === undefined) return body;
-  body.set(macToBytes(mac), beginAttribute(body, body.length - 20, nda.mac, 6));
+  writeMac(body, beginAttribute(body, body.length - 20, nda.mac, 6), mac);
   body[beginAttribute(body, body.length - 8, nda.protocol, 1)] = ROUTE_PROTOCOL;
   return body;
 }

@@ -4,7 +4,7 @@
 import { asError } from "#core/errors.ts";
 import { signalInput } from "#broker/linux/input-signal.ts";
 import { AF_BRIDGE, AF_INET, AF_INET6 } from "#broker/linux/libc.ts";
-import { readLink } from "./link-codec.ts";
+import { readKind, readLink } from "./link-codec.ts";
 import { type Message, messageType, readAttributes } from "./netlink-codec.ts";
 import { NetlinkCalls, protocol } from "./netlink-calls.ts";
 import { isLinkScoped, neighbourState } from "./route-codec.ts";
@@ -99,8 +99,8 @@ function kindOf(message: Message, bridges: BridgeStates): ChangeKind | undefined
 function linkKind(message: Message, bridges: BridgeStates): ChangeKind | undefined {
   // The settings and state of a bridge port.
   if (message.body[0] === AF_BRIDGE) return undefined;
+  if (readKind(message) === "tun") return undefined;
   const link = readLink({ ...message, type: messageType.newLink });
-  if (link?.kind === "tun") return undefined;
   if (link?.kind === "bridge") {
     const before = bridges.get(link.index);
     const flags = message.body.readUInt32LE(8);
