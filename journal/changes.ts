@@ -19,21 +19,19 @@ export type VisitChange = (key: string, value: Place | undefined) => void;
 const TAB = 0x09;
 const LINE_END = 0x0a;
 /** What ends a key, what ends a line, and what a frame's mark begins with. */
-const RESERVED = ["\t", "\n", "\u0001"];
+const RESERVED = new RegExp(["\t", "\n", "\u0001"].join("|"));
 
 /** Throws a RangeError for a key or a value that would read as something else. */
 export function encodeChanges(changes: readonly Change[]): string {
   let text = "";
   for (const { key, value = "" } of changes) {
-    if (key === "" || isReserved(key)) throw new RangeError(`not a key: ${JSON.stringify(key)}`);
-    if (isReserved(value)) throw new RangeError(`the value of ${key} has a character that ends it`);
+    if (key === "" || RESERVED.test(key)) throw new RangeError(`not a key: ${JSON.stringify(key)}`);
+    if (RESERVED.test(value))
+      throw new RangeError(`the value of ${key} has a character that ends it`);
     text += `${key}\t${value}\n`;
   }
   return text;
 }
-
-const isReserved = (text: string): boolean =>
-  RESERVED.some((character) => text.includes(character));
 
 export function visitChanges(bytes: Buffer, from: number, to: number, visit: VisitChange): void {
   let line = from;

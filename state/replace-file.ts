@@ -1,8 +1,9 @@
 // What makes a change of names in a folder outlast a power loss: the atomic replacement of a file, and fsync of the folder.
 
 import { closeSync, existsSync, fsyncSync, mkdirSync, openSync, renameSync } from "node:fs";
-import { open, rename, rm, stat } from "node:fs/promises";
+import { type FileHandle, open, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
+import { hasCode } from "#core/errors.ts";
 
 /**
  * Puts `content` in the place of `path`: a temporary file beside it, fsync, rename, fsync of the folder. Readers see the old
@@ -17,10 +18,9 @@ export async function replaceFile(
 ): Promise<void> {
   const temporary = join(dirname(path), `.${basename(path)}.new`);
   try {
-    await rm(temporary, { force: true });
     const there = await stat(path).catch(() => undefined);
     {
-      await using file = await open(temporary, "wx", mode);
+      await using file = await create(temporary, mode);
       await file.chmod(there === undefined ? mode : there.mode & 0o777);
       await file.writeFile(content);
       await file.sync();
@@ -39,6 +39,14 @@ export async function replaceFile(
     throw error;
   }
 }
+
+/** Never opens what an interrupted write has left, which may have other links or another owner. */
+const create = (path: string, mode: number): Promise<FileHandle> =>
+  open(path, "wx", mode).catch(async (error: unknown) => {
+    if (!hasCode(error, "EEXIST")) throw error;
+    await rm(path, { force: true });
+    return open(path, "wx", mode);
+  });
 
 /** Makes a folder for its owner alone where there is none, and its parents. */
 export function makeFolder(path: string): void {

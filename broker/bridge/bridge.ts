@@ -24,7 +24,7 @@ import { AdditionalMacs, type MacFile } from "./additional-macs.ts";
 import { AttachedPorts } from "./attached-ports.ts";
 import { type ClaimOptions, claimPort } from "./claims.ts";
 import { CniPorts } from "./cni-ports.ts";
-import { BridgeLinks, type PortPeer } from "./links.ts";
+import { BridgeLinks, type BridgePort, type PortPeer } from "./links.ts";
 import { type Namespaces, Veths } from "./veths.ts";
 
 export interface BridgeOptions extends ClaimOptions {
@@ -114,10 +114,12 @@ export class Bridge {
     this.table.forget(mac);
   }
 
-  /** Updates the group of the MAC's VM, and marks the other members as changed. Only a port's own MAC stands for its VM. */
-  regroup(mac: Mac): void {
+  /**
+   * Updates the group of the MAC's VM, and marks the other members as changed. Only a port's own MAC stands for its VM.
+   * `link` is the port that passes the MAC's addresses.
+   */
+  regroup(mac: Mac, link: BridgePort | undefined): void {
     const { table } = this;
-    const link = this.links.get(table.servedOn(mac) ?? 0);
     const leases = this.leases.of(mac).filter(isOfGuest);
     const keys: string[] = [];
     const own =

@@ -36,10 +36,11 @@ export function claimPort(model: Model, port: number, mac: Mac): PortVerdict {
   const { table, links, charges, additional } = model;
   const { ledger, pool, macCheck, limit, now } = model.options;
   if (mac === links.bridge?.mac) return { kind: "refused", reason: "mac-in-use" };
-  refresh(model, port, mac);
+  const isHere = table.presentOn(mac) === port && table.facts(port)?.onBridge === true;
+  if (!isHere) refresh(model, port, mac);
   // Otherwise any port may take the MAC of an absent VM.
   const protectsKnown = macCheck && limit > 0;
-  if (protectsKnown && isOfOtherVm(model, port, mac))
+  if (protectsKnown && !isHere && isOfOtherVm(model, port, mac))
     return { kind: "refused", reason: "mac-known" };
   // Where the host chose the VM's MAC, the VM cannot choose another as its first.
   const assigned = protectsKnown ? assignedMac(links.get(port)) : undefined;
@@ -65,7 +66,6 @@ export function claimPort(model: Model, port: number, mac: Mac): PortVerdict {
 function refresh(model: Model, port: number, mac: Mac): void {
   const { table, links } = model;
   const facts = table.facts(port);
-  if (table.presentOn(mac) === port && facts?.onBridge === true) return;
   const holder = table.holder(mac) ?? port;
   const isFresh = facts?.onBridge === true && facts.carrier && table.occupant(port) === undefined;
   if (isFresh && holder === port && (facts.peer ?? mac) === mac) return;

@@ -100,14 +100,14 @@ export function messageSize(fields: readonly OptionField[]): number {
   return size;
 }
 
+/** Messages are written here and then copied, so that their size need not be known before. No datagram is longer. */
+const draft = new Uint8Array(65_536);
+const draftView = new DataView(draft.buffer);
+
 /** A message with the options in the given order, padded to {@link MIN_MESSAGE}; overload is never written. */
-export function encodePacket(
-  header: PacketHeader,
-  fields: readonly OptionField[],
-  size = messageSize(fields),
-): Uint8Array {
-  const bytes = new Uint8Array(Math.max(MIN_MESSAGE, size));
-  const view = new DataView(bytes.buffer);
+export function encodePacket(header: PacketHeader, fields: readonly OptionField[]): Uint8Array {
+  const bytes = draft.fill(0, 0, MIN_MESSAGE);
+  const view = draftView;
   view.setUint8(0, header.op);
   view.setUint8(1, header.htype);
   view.setUint8(2, header.hlen);
@@ -120,13 +120,13 @@ export function encodePacket(
   view.setUint32(20, header.siaddr);
   view.setUint32(24, header.giaddr);
   writeBytes(bytes, CHADDR, header.chaddr);
-  writeBytes(bytes, SNAME, header.sname);
-  writeBytes(bytes, FILE, header.file);
+  if (header.sname.length > 0) writeBytes(bytes, SNAME, header.sname);
+  if (header.file.length > 0) writeBytes(bytes, FILE, header.file);
   view.setUint32(OPTIONS_OFFSET - 4, COOKIE);
   let at = OPTIONS_OFFSET;
   for (const field of fields) at = writeField(bytes, at, field);
   bytes[at] = END_OPTION;
-  return bytes;
+  return bytes.slice(0, Math.max(MIN_MESSAGE, at + 1));
 }
 
 /** As many as fit the field. */

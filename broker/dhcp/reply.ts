@@ -64,8 +64,8 @@ const typeFields: Readonly<Record<DhcpReply["type"], OptionField>> = {
  */
 export function encodeReply(reply: DhcpReply, limit: number): Uint8Array | undefined {
   const all = [typeFields[reply.type], ...reply.fields];
-  const size = messageSize(all);
-  if (size <= limit) return encodePacket(headerOf(reply), all, size);
+  const whole = encodePacket(headerOf(reply), all);
+  if (whole.length <= limit) return whole;
   const fields = fitting(all, limit);
   return fields === undefined ? undefined : encodePacket(headerOf(reply), fields);
 }

@@ -64,6 +64,7 @@ const MAX_REASON = 200;
 export function createResponder(settings: DhcpSettings, random: () => number): Responder {
   const told = (subnet: GuestSubnet, routes = settings.routes) => ({
     ...subnet,
+    server: fieldOf(options.serverIdentifier, subnet.serverId),
     parameters: createParameters({ ...settings, ...subnet, routes }),
   });
   // Nearly every reply has the default lease time.
@@ -86,8 +87,8 @@ export function createResponder(settings: DhcpSettings, random: () => number): R
     actionFor: (request) => actionFor(request, settings),
     offered: (request, ip, portMtu) => {
       const lease = leaseOf(leaseSeconds(request, settings), 0);
-      const { serverId, parameters } = subnetOf(ip);
-      const fields = replyFields(request, serverId, [...lease, ...parameters(request, portMtu)]);
+      const { server, parameters } = subnetOf(ip);
+      const fields = replyFields(request, server, [...lease, ...parameters(request, portMtu)]);
       const reply: DhcpReply = {
         ...headOf(request, fields),
         boot: bootOf(request),
@@ -101,8 +102,8 @@ export function createResponder(settings: DhcpSettings, random: () => number): R
       const fuzz = renewing ? renewalFuzz(seconds, random) : 0;
       const lease = leaseOf(seconds, fuzz);
       const rapid = request.type === "discover" ? [fieldOf(options.rapidCommit, true)] : [];
-      const { serverId, parameters } = subnetOf(ip);
-      const fields = replyFields(request, serverId, [
+      const { server, parameters } = subnetOf(ip);
+      const fields = replyFields(request, server, [
         ...lease,
         ...parameters(request, portMtu),
         ...rapid,
@@ -127,8 +128,8 @@ export function createResponder(settings: DhcpSettings, random: () => number): R
     },
     informed: (request, portMtu) => {
       const { ciaddr } = request;
-      const { serverId, parameters } = subnetOf(ciaddr);
-      const fields = replyFields(request, serverId, parameters(request, portMtu));
+      const { server, parameters } = subnetOf(ciaddr);
+      const fields = replyFields(request, server, parameters(request, portMtu));
       return {
         reply: {
           ...headOf(request, fields),
@@ -154,7 +155,8 @@ function actionFor(request: DhcpRequest, settings: DhcpSettings): Action {
   const ours =
     serverId === undefined ||
     serverId === request.relay?.agent?.serverId ||
-    [settings, ...settings.others].some((server) => serverId === server.serverId);
+    serverId === settings.serverId ||
+    settings.others.some((server) => serverId === server.serverId);
   switch (request.type) {
     case "discover":
       // RFC 2131 table 5: a DISCOVER must not name a server.
@@ -235,11 +237,15 @@ function leaseFields(seconds: number, fuzz: number): OptionField[] {
  */
 function replyFields(
   request: DhcpRequest,
-  serverId: Ip,
+  server: OptionField,
   own: readonly OptionField[],
 ): OptionField[] {
   const { clientId, relay } = request;
-  const fields = [fieldOf(options.serverIdentifier, relay?.agent?.serverId ?? serverId), ...own];
+  const override = relay?.agent?.serverId;
+  const fields = [
+    override === undefined ? server : fieldOf(options.serverIdentifier, override),
+    ...own,
+  ];
   if (clientId !== undefined) fields.push(fieldOf(options.clientIdentifier, clientId));
   if (relay?.information !== undefined)
     fields.push(fieldOf(options.relayAgentInformation, relay.information));
@@ -251,7 +257,9 @@ function headOf({ xid, flags, chaddr, relay }: DhcpRequest, fields: readonly Opt
 }
 
 function refusal(request: DhcpRequest, serverId: Ip, reason: string): Answer {
-  const fields = replyFields(request, serverId, [fieldOf(options.message, reason)]);
+  const fields = replyFields(request, fieldOf(options.serverIdentifier, serverId), [
+    fieldOf(options.message, reason),
+  ]);
   const head = headOf(request, fields);
   // RFC 2131 4.1 requires a broadcast. systemd-networkd renews on a socket that is bound to its address, which receives none.
   const isRenewing = request.type === "request" && request.mode === "renewing";

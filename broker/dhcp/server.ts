@@ -134,22 +134,21 @@ class Serving {
   }
 
   #attend(arrival: Arrival): void {
-    const now = this.#options.now();
     try {
-      this.#handle(arrival, now);
+      this.#handle(arrival);
     } catch (thrown) {
-      this.tally.drop("unbound", now, arrival.request.mac, asError(thrown).message);
+      this.tally.drop("unbound", this.#options.now(), arrival.request.mac, asError(thrown).message);
     }
   }
 
-  #handle(arrival: Arrival, now: Millis): void {
+  #handle(arrival: Arrival): void {
     const { request, port } = arrival;
-    const { leasing } = this.#options;
+    const { leasing, now } = this.#options;
     const { mac } = request;
     const action = this.#responder.actionFor(request);
     switch (action.kind) {
       case "drop":
-        return this.tally.drop(action.reason, now, mac);
+        return this.tally.drop(action.reason, now(), mac);
       case "offer":
         return this.#offer(arrival, action.requested, (ip) =>
           this.#send(request, this.#responder.offered(this.#named(request), ip, this.#mtuOf(port))),
@@ -168,7 +167,7 @@ class Serving {
         return this.#begin(request, () => leasing.decline({ mac, ip: action.ip }, port));
       case "abandon":
         leasing.abandon({ mac }, port);
-        return this.tally.drop("other-server", now, mac);
+        return this.tally.drop("other-server", now(), mac);
       case "inform":
         if (request.type === "inform")
           this.#send(request, this.#responder.informed(this.#named(request), this.#mtuOf(port)));

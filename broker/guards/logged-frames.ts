@@ -128,7 +128,11 @@ function placeHolder(
 }
 
 /** The kernel had the frame's MAC on another port. */
-function handleTakenMac(frame: LoggedFrame, ip: Ip | undefined, options: LoggedFramesOptions): void {
+function handleTakenMac(
+  frame: LoggedFrame,
+  ip: Ip | undefined,
+  options: LoggedFramesOptions,
+): void {
   const { ports, problems } = options;
   const { links, table } = ports.bridge;
   const { port, mac } = frame;

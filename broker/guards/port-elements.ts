@@ -16,9 +16,15 @@ export const element = (set: SetName, ...fields: readonly (string | number)[]): 
   key: fields.join(" . "),
 });
 
-export function macElements(table: PortTable, mac: Mac, leases: readonly Lease[]): SetElement[] {
+/** `servedOn` is the port that passes the MAC's addresses. */
+export function macElements(
+  table: PortTable,
+  mac: Mac,
+  servedOn: number | undefined,
+  leases: readonly Lease[],
+): SetElement[] {
   const elements: SetElement[] = [];
-  const holder = table.facts(table.holder(mac) ?? 0);
+  const holder = table.facts(servedOn ?? table.holder(mac) ?? 0);
   // The peer of an attached veth is not the VM, unless it has the VM's MAC.
   if (holder !== undefined && (table.tiedMac(holder.index) ?? mac) === mac)
     elements.push(element(sets.taken, mac), element(sets.macs, holder.name, mac));
@@ -27,7 +33,7 @@ export function macElements(table: PortTable, mac: Mac, leases: readonly Lease[]
     const { port, first, departedAt = 0 } = placement;
     elements.push(element(sets.placements, mac, port, first, Math.ceil(departedAt / SECOND) >>> 0));
   }
-  const port = table.facts(table.servedOn(mac) ?? 0)?.name;
+  const port = table.facts(servedOn ?? 0)?.name;
   const isStopped =
     port === undefined && placement !== undefined && placement.departedAt === undefined;
   if (isStopped && leases.some(isOfGuest)) elements.push(element(sets.stopped, mac));

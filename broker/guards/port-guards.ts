@@ -191,9 +191,9 @@ export class PortGuards {
         const lease = this.#blocked.size === 0 ? undefined : ledger.lease(ip);
         if (lease?.state === "leased" && lease.mac === mac) this.#unblock(`${mac} . ${ip}`);
       }
-    this.bridge.regroup(mac);
-    const elements = macElements(table, mac, leases);
     const link = this.bridge.links.get(port ?? 0);
+    this.bridge.regroup(mac, link);
+    const elements = macElements(table, mac, port, leases);
     if (link !== undefined) {
       for (const ip of this.bridge.groups.siblingIps(mac))
         elements.push(element(guardSets.addresses, link.name, mac, ip));

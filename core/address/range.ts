@@ -130,12 +130,12 @@ export function rangesOverlap(one: Range, other: Range): boolean {
 }
 
 /** The range of the set from whose first to last the address lies, excluded or not. */
-export const rangeFor = (set: RangeSet, ip: Ip): Range | undefined => set[placeIn(set, ip)];
+export const rangeFor = (set: RangeSet, ip: Ip): Range | undefined =>
+  set[placeIn(set, ipFamily(ip), ipToNumber(ip))];
 
-/** The place in the set of the range that {@link rangeFor} answers with; -1 when there is none. */
-export function placeIn(set: RangeSet, ip: Ip): number {
-  if (set[0]?.family !== ipFamily(ip)) return -1;
-  const value = ipToNumber(ip);
+/** The place in the set of the range that {@link rangeFor} answers with, for an address as a number; -1 when there is none. */
+export function placeIn(set: RangeSet, family: Family, value: bigint): number {
+  if (set[0]?.family !== family) return -1;
   const places = set.length > FEW ? ascending(set) : undefined;
   if (places === undefined)
     return set.findIndex(({ first, last }) => first <= value && value <= last);

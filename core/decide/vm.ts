@@ -7,7 +7,14 @@ import { type Decision, unchanged } from "./effects.ts";
 import type { ReleaseReason } from "#core/events.ts";
 import { countQuarantined } from "#core/ledger/handed-over.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
-import { type ContainerLease, type GuestDetails, type GuestLease, type GuestOwner, type Lease, dhcp6End } from "#core/ledger/lease.ts";
+import {
+  type ContainerLease,
+  type GuestDetails,
+  type GuestLease,
+  type GuestOwner,
+  type Lease,
+  dhcp6End,
+} from "#core/ledger/lease.ts";
 import type { Reservation } from "#core/ledger/reservations.ts";
 import { STATIC_POOL, isServed, leasePoolOf } from "#core/ledger/static-hosts.ts";
 import {

@@ -14,7 +14,6 @@ import {
   type RangeSet,
   exclusionBefore,
   placeIn,
-  rangeFor,
 } from "#core/address/range.ts";
 import { type Span, countWithin, spanOf, without as withoutHoles } from "#core/address/span.ts";
 import { BrokerError } from "#core/errors.ts";
@@ -31,10 +30,11 @@ export function nextFree(
   after: Ip | undefined,
   space: TakenPrefixes,
 ): Prefix | undefined {
-  const place = after === undefined ? -1 : placeIn(set, after);
+  const value = after === undefined ? -1n : ipToNumber(after);
+  const place = after === undefined ? -1 : placeIn(set, ipFamily(after), value);
   const current = set[place];
-  if (after !== undefined && current !== undefined) {
-    const found = firstIn(current, length, ipToNumber(after) + 1n, space);
+  if (current !== undefined) {
+    const found = firstIn(current, length, value + 1n, space);
     if (found !== undefined) return found;
   }
   for (let step = 1; step <= set.length; step++) {
@@ -47,10 +47,11 @@ export function nextFree(
 
 /** Whether the set can give the address: it lies in a range of it and is not excluded. */
 export function isAllocatable(set: RangeSet, ip: Ip): boolean {
-  const range = rangeFor(set, ip);
+  const value = ipToNumber(ip);
+  const range = set[placeIn(set, ipFamily(ip), value)];
   if (range === undefined) return false;
-  const exclusion = exclusionBefore(range, ipToNumber(ip));
-  return exclusion === undefined || !containsIp(exclusion, ip);
+  const exclusion = exclusionBefore(range, value);
+  return exclusion === undefined || value > prefixLast(exclusion);
 }
 
 /** Whether any set of the pool can give the address. */

@@ -6,6 +6,8 @@ import {
   HEADER_BYTES,
   NESTED,
   attribute,
+  attributeEnd,
+  attributeStarts,
   eachAttribute,
   flag,
   readAttributes,
@@ -36,6 +38,8 @@ const MESSAGE_BYTES = 12 * 1024;
 /** Below the default send buffer. Larger changes take several transactions, in order. */
 const BATCH_BYTES = 128 * 1024;
 const READ_LIMIT = 4_096;
+/** Between the fields of a key. */
+const SEPARATOR = " . ";
 
 /** `notifications` is subscribed to NFNLGRP_NFTABLES and does not receive the changes of `calls`. */
 export function nftSets(calls: NetlinkCalls, notifications: NetlinkCalls): NftSets {
@@ -66,14 +70,16 @@ export function nftSets(calls: NetlinkCalls, notifications: NetlinkCalls): NftSe
     },
     keys(set) {
       const keys: string[] = [];
-      const code = calls.call(message.get, flag.dump, layoutOf(set).name, ({ type, body }) => {
+      const { name, keyBytes } = layoutOf(set);
+      const code = calls.call(message.get, flag.dump, name, ({ type, body }) => {
         const elements =
           type === message.add ? readAttributes(body, FIXED_BYTES).get(list.elements) : undefined;
         if (elements === undefined) return;
         eachAttribute(elements, 0, elements.length, (_type, from, to) => {
-          const key = readAttributes(elements.subarray(from, to), 0).get(1)?.subarray(4);
-          if (key !== undefined && key.length === ((layoutOf(set).keyBytes + 3) & ~3))
-            keys.push(readKey(set, key));
+          const at = attributeStarts(elements, from, to)[1];
+          // The value lies one attribute deeper.
+          if (at !== undefined && attributeEnd(elements, at) === at + 4 + ((keyBytes + 3) & ~3))
+            keys.push(readKey(set, elements, at + 4));
         });
       });
       return code === 0 ? keys : undefined;
@@ -165,13 +171,16 @@ function writeChange(
     view.setUint32(element, wholeBytes | ((1 | NESTED) << 16), true);
     view.setUint32(element + 4, (elementBytes - 4) | ((1 | NESTED) << 16), true);
     view.setUint32(element + 8, (4 + keyBytes) | (1 << 16), true);
-    const values = key.split(" . ");
-    for (let index = 0; index < offsets.length; index++) {
+    // String.split calls into V8's runtime, which costs more than the rest of the element.
+    for (let index = 0, from = 0; index < offsets.length; index++) {
       const field = set.type[index];
-      const value = values[index];
+      const found = key.indexOf(SEPARATOR, from);
+      const to = found < 0 ? key.length : found;
+      const value = key.slice(from, to);
+      from = to + SEPARATOR.length;
       const at = element + KEY_DEPTH * 4 + (offsets[index] ?? 0);
       if (field === "ether_addr") writeMac(batch, at, value as Mac);
-      else if (field === "ifname") batch.write(value ?? "", at, 15);
+      else if (field === "ifname") batch.write(value, at, 15);
       else if (field === "ipv4_addr") view.setUint32(at, ipv4ToUint(value as Ip));
       else if (field === "ipv6_addr") batch.set(ipBytes(value as Ip), at);
       else view.setUint32(at, Number(value), true);
@@ -182,13 +191,15 @@ function writeChange(
   return element;
 }
 
-function readKey({ type }: SetName, key: Buffer): string {
-  let at = 0;
+function readKey({ type }: SetName, key: Buffer, start: number): string {
+  let at = start;
   const values = type.map((field) => {
-    const value = key.subarray(at, (at += bytesOf(field)));
-    if (field === "ether_addr") return macFromBytes(value);
-    if (field === "ifname") return value.toString("utf8", 0, value.indexOf(0));
-    return field === "ipv4_addr" || field === "ipv6_addr" ? readIp(value) : value.readUInt32LE(0);
+    const from = at;
+    at += bytesOf(field);
+    if (field === "ether_addr") return macFromBytes(key, from);
+    if (field === "ifname") return readText(key.subarray(from, at));
+    if (field === "ipv4_addr" || field === "ipv6_addr") return readIp(key.subarray(from, at));
+    return key.readUInt32LE(from);
   });
-  return values.join(" . ");
+  return values.join(SEPARATOR);
 }
