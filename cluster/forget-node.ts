@@ -36,6 +36,7 @@ import {
   MAX_OPERATIONS,
   type Revision,
 } from "./store.ts";
+import { consultWitnesses } from "./witnesses.ts";
 
 export interface Leaving {
   readonly node: string;
@@ -73,8 +74,8 @@ export async function planForgetting(
   wanted?: number,
 ): Promise<Leaving> {
   const { store, keys } = central;
-  const [[entry, session, begun, buried], all, moves] = await Promise.all([
-    store.get([keys.nodes(node), keys.sessions(node), keys.reclaim(node), keys.ended(node)]),
+  const [[entry, session, begun, buried, answer], all, moves] = await Promise.all([
+    store.get([keys.nodes, keys.sessions, keys.reclaim, keys.ended, keys.answer].map((key) => key(node))),
     readBlocks(store, keys),
     readMoves(central),
   ]);
@@ -127,6 +128,7 @@ export async function planForgetting(
     addresses: addresses.length,
     deleted: [
       ...ended.map(({ entry: { key, revision } }) => ({ key, revision })),
+      ...(isCurrent && answer !== undefined ? [answer] : []),
       ...addresses,
       ...(orphans === undefined ? reserved : []),
       ...own.map(({ prefix, revision }) => ({ key: keys.block(prefix), revision })),
@@ -187,7 +189,7 @@ export async function forgetNode(
         : [{ key: keys.ended(node), value: JSON.stringify(tombstone) }]),
     ],
   );
-  for (const stray of strays)
+  for (const stray of await confirmedStrays(central, leaving))
     await make(...(await sendHome(central, stray, leaving.machine?.machine, setup)));
   const most = MAX_OPERATIONS - MAX_GUARDS;
   for (let first = 0; first < deleted.length; first += most) {
@@ -197,6 +199,12 @@ export async function forgetNode(
       some.map(({ key }) => ({ key })),
     );
   }
+}
+
+/** A running node may know that one of them has moved on since the backup of a restored store. */
+async function confirmedStrays(central: CentralStore, leaving: Leaving): Promise<readonly Stray[]> {
+  if (leaving.strays.length === 0 || !(await consultWitnesses(central))) return leaving.strays;
+  return straysOf(leaving, await readBlocks(central.store, central.keys));
 }
 
 /** What stays of a node's record: its epoch, and the earlier machines that are still to be reclaimed. */

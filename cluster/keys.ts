@@ -97,6 +97,11 @@ export class Keys {
   readonly standbys = (node = ""): string => `${this.root}/standbys/${node}`;
   /** Written by `store check`, and gone after it. */
   readonly check = (id: string): string => `${this.root}/check/${id}`;
+  /** Asks the running nodes to compare the store with their memory. Every release's role for a node can write under `check/`. */
+  get question(): string {
+    return this.check("question");
+  }
+  readonly answer = (node: string): string => this.check(`answers/${node}`);
   readonly pool = (ip: Ip | "" = ""): string => `${this.root}/pool/${ip}`;
   /** The address of such a key; undefined for one that names none. */
   readonly addressIn = (key: string): Ip | undefined => parseIp(key.slice(this.pool().length));

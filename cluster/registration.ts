@@ -11,13 +11,14 @@ import {
   parsePrefix,
   prefixAddress,
 } from "#core/address/prefix.ts";
-import type { Applicant, Block, ClusterView } from "#core/cluster/membership.ts";
+import { type Applicant, type Block, type ClusterView, admit } from "#core/cluster/membership.ts";
 import type { Feature } from "#core/cluster/move.ts";
 import { BrokerError } from "#core/errors.ts";
 import { noCluster } from "./admission-error.ts";
 import { claimedByOthers } from "./claimed-blocks.ts";
 import { type Keys, parseBlock } from "./keys.ts";
 import { orphanedPrefixes } from "#cluster/moves/orphans.ts";
+import { refuseLostName } from "#cluster/moves/rollback.ts";
 import { keepPoolsOffBlocks } from "./pools-apart.ts";
 import { predecessorsAfter } from "./predecessors.ts";
 import { readNamed } from "./read-all.ts";
@@ -34,6 +35,7 @@ import {
   readTombstone,
 } from "./records.ts";
 import type { Condition, Entry, KeyChange, Revision, Session, Store } from "./store.ts";
+import { consultWitnesses } from "./witnesses.ts";
 
 /** Blocks that a cluster may have. */
 export const MAX_BLOCKS = 65_536;
@@ -87,18 +89,21 @@ export async function register(
   keys: Keys,
   registration: Registration,
 ): Promise<Member> {
+  let hasAsked = registration.serves === true;
   for (let tries = 0; tries < MAX_TRIES; tries++) {
     const seen = await look(store, keys, registration);
     // The challenged broker has answered after all.
     const isAnswered = seen.record?.clones?.includes(registration.broker ?? "") === true;
-    const { epoch, subnet, held } = await admitUnserved(
-      isAnswered ? { ...registration, supersedes: undefined } : registration,
-      seen.view,
-    );
-    if (seen.isRecovering && !held) {
-      await awaitRecovery(store, keys);
-      continue;
+    const candidate = isAnswered ? { ...registration, supersedes: undefined } : registration;
+    const admission = admit(candidate, seen.view);
+    if ("held" in admission && !admission.held) {
+      const isOutdated = !hasAsked && (await consultWitnesses({ store, keys }, candidate.node));
+      hasAsked = true;
+      if (seen.isRecovering) await awaitRecovery(store, keys);
+      if (seen.isRecovering || isOutdated) continue;
+      if (isNewMachine(candidate, seen.view)) await refuseLostName({ store, keys }, candidate.node);
     }
+    const { epoch, subnet, held } = await admitUnserved(candidate, seen.view);
     // Where the cluster's ranges are, no pool can be.
     const isAbroad = !held && !seen.config.parents.some((range) => containsPrefix(range, subnet));
     const apart = await keepPoolsOffBlocks({ store, keys }, isAbroad ? [subnet] : []);
@@ -171,6 +176,14 @@ export async function register(
   );
 }
 
+/** A takeover has its own proof that the earlier machine of the name is off. */
+const isNewMachine = ({ identity, serves, inherits }: Applicant, { known }: ClusterView): boolean =>
+  serves !== true &&
+  inherits === undefined &&
+  known?.instance !== identity.instance &&
+  identity.epoch === 0 &&
+  identity.formerEpoch === undefined;
+
 /** Throws `stale-call`: looking again does not bring back what was to be inherited. */
 function refuseChanged(
   inherits: Inheritance | undefined,
@@ -207,7 +220,10 @@ async function wasTaken(store: Store, keys: Keys, own: Block): Promise<boolean> 
 
 /** The subnet that the node would be given now. Changes nothing; throws as {@link register} does. */
 export async function foresee(store: Store, keys: Keys, candidate: Candidate): Promise<Prefix> {
-  return (await admitUnserved(candidate, (await look(store, keys, candidate)).view)).subnet;
+  const { view, isRecovering } = await look(store, keys, candidate);
+  // A block that a machine serves may be recorded by the time that the wait ends.
+  const asking = isRecovering ? { ...candidate, isServed: undefined } : candidate;
+  return (await admitUnserved(asking, view)).subnet;
 }
 
 interface Look {

@@ -32,7 +32,7 @@ export function lostInCheck(check: Entry | undefined): readonly Block[] | undefi
 }
 
 /** Where the blocks do not fit into a value, larger ones stand for them. Only then are owners left out. */
-export function checkText(lost: readonly Block[]): string {
+export function checkText(lost: readonly Block[], fields: object = {}): string {
   const owners = [...Map.groupBy(lost, ({ node, epoch }) => `${node}@${epoch}`).values()];
   for (let most = lost.length; ; most = Math.ceil(most / 2)) {
     const listed = owners.map((own) => {
@@ -40,7 +40,7 @@ export function checkText(lost: readonly Block[]): string {
       const blocks = coverWithin(prefixes, most).map(formatPrefix);
       return { node: own[0]?.node, epoch: own[0]?.epoch, blocks };
     });
-    const text = JSON.stringify({ lost: listed });
+    const text = JSON.stringify({ ...fields, lost: listed });
     if (Buffer.byteLength(text) <= MAX_VALUE) return text;
     if (most === 1) owners.length = Math.floor(owners.length * 0.9);
   }
@@ -87,8 +87,16 @@ export async function markerText(central: Central, more: readonly string[] = [])
 export async function awaitedWitness(central: Central): Promise<string | undefined> {
   const { unchecked } = await readRollCall(central);
   if (unchecked.length === 0) return undefined;
-  const sessions = await readNamed(central.store, central.keys.sessions(), MAX_NODES);
-  const remembers = (session: Entry): boolean =>
-    valueIn(session, readSession)?.features?.includes("lost-blocks" satisfies Feature) === true;
-  return sessions.find((session) => unchecked.includes(session.name) && remembers(session))?.name;
+  return (await runningWith(central, "lost-blocks")).find((node) => unchecked.includes(node));
+}
+
+/** The nodes whose sessions name the feature. */
+export async function runningWith(
+  { store, keys }: Central,
+  feature: Feature,
+): Promise<readonly string[]> {
+  const sessions = await readNamed(store, keys.sessions(), MAX_NODES);
+  return sessions.flatMap((session) =>
+    valueIn(session, readSession)?.features?.includes(feature) === true ? session.name : [],
+  );
 }

@@ -136,13 +136,13 @@ export class MemberReconciler {
     );
   }
 
-  /** Ends the membership and its session. */
-  async leave(): Promise<void> {
+  /** Ends the membership and its session. A session that is kept expires after its connection has closed. */
+  async leave(keepsSession = false): Promise<void> {
     const session = this.#lease?.session;
     this.#challenge.note(undefined);
     this.#current?.end();
     [this.#current, this.#lease, this.#filed] = [undefined, undefined, []];
-    await session?.close();
+    if (!keepsSession) await session?.close();
   }
 
   async #session(central: CentralStore): Promise<Lease> {

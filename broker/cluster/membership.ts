@@ -70,7 +70,7 @@ export function createMembership(options: MembershipOptions): Membership {
     options.trouble(error);
   };
   const features: Feature[] = ["checked-moves", "vm-records", "policies"];
-  if (options.peers !== undefined) features.push("routed-moves", "lost-blocks");
+  if (options.peers !== undefined) features.push("routed-moves", "lost-blocks", "answers");
   if (options.follows === false) features.push("no-follow");
   const reconciler = new MemberReconciler({ ...options, features, trouble }, () =>
     loops?.reconcileSoon(),
@@ -88,13 +88,16 @@ export function createMembership(options: MembershipOptions): Membership {
     await using _store = central.store;
     using _limit = closeOnStop(central.store, signal);
     loops = createLoops(central, reconciler, options);
+    let keepsSession = false;
     try {
       await runTasks(loops.tasks, signal);
     } catch (thrown) {
+      // The store may have been restored. It must show this node as running until the node has registered again.
+      keepsSession = toBrokerError(asError(thrown).cause).code === "store-refused";
       throw asError(thrown).cause;
     } finally {
       // A session that cannot be closed expires.
-      await reconciler.leave().catch(() => undefined);
+      await reconciler.leave(keepsSession).catch(() => undefined);
     }
   }
 

@@ -155,7 +155,8 @@ function blocksIn(entries: ReadonlyMap<string, Entry>, keys: Keys): readonly Rec
     if (!key.startsWith(keys.blocks())) return [];
     const [prefix, read] = [parseBlock(key.slice(keys.blocks().length)), readBlock(value)];
     if (prefix === undefined || "fault" in read) return [];
-    return { node: read.value.node, epoch: read.value.epoch, prefix, revision };
+    const { node, epoch, leaving } = read.value;
+    return { node, epoch, prefix, revision, leaving };
   });
 }
 

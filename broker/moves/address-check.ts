@@ -63,10 +63,11 @@ export class AddressCheck {
     if (this.#validFor === member.fence) return false;
     const own = { ...member, node: this.#options.node };
     await this.#compare(central, own);
-    if (confirm !== undefined) {
-      await recordBlocks(central, own, await this.#steps.readPool());
-      await confirm();
-    }
+    const file = await this.#steps.readPool();
+    // Without a cloud, the node may be asked at any time whether the store is complete.
+    if (confirm !== undefined || !isCloud(file.platform)) await recordBlocks(central, own, file);
+    await confirm?.();
+    this.#validFor = own.fence;
     return true;
   }
 
@@ -102,7 +103,7 @@ export class AddressCheck {
     });
     for (const ip of lost) await this.#steps.drop(ip);
     for (const ip of missing) await fetchMissing(central, own, ip);
-    [this.#validFor, this.#hasCompared] = [own.fence, true];
+    this.#hasCompared = true;
     await compared?.();
     this.#setMissing([...missing]);
   }

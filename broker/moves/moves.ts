@@ -20,6 +20,7 @@ import { AddressCheck, type AddressCheckOptions } from "./address-check.ts";
 import { type AddressStepOptions, type Target, addressSteps } from "./address-steps.ts";
 import { type TargetOptions, readTarget } from "./move-target.ts";
 import type { RollbackWatch } from "./notice-rollback.ts";
+import { ResumedMoves } from "./resumed-moves.ts";
 import { type Acting, type Awaited, advance, isLate } from "./take-action.ts";
 
 /** Until the next look, where the served pool has not followed pool.json. */
@@ -63,30 +64,35 @@ export function createMoves(options: MovesOptions): Moves {
   const readPool = () => options.owner.write((holdings) => holdings);
   const steps = { ...addressSteps(options), readPool };
   const check = new AddressCheck(options, steps);
+  const resumed = new ResumedMoves();
   let awaited: ReadonlyMap<Mac, Ip> = new Map();
   let isAsked = false;
   let ended: ((ip: Ip) => void) | undefined;
 
   async function look(central: CentralStore, member: Member): Promise<Millis | undefined> {
     const own = { node, epoch: member.epoch };
+    await resumed.readAnswers(central, member);
     const [found, rollback] = await Promise.all([
       readMoves(central),
       options.rollback.check({ central, member }),
     ]);
     options.rollback.note(found);
     const contested = new Set(contestedIn(found, own).map(({ ip }) => ip));
-    const hasCompared = await check.compareIfDue(central, member, contested, rollback?.confirm);
+    const hasCompared = await check.compareIfDue(central, member, contested, rollback.confirm);
+    await rollback.answer?.();
     const moves = hasCompared ? await readMoves(central) : found;
     await options.contested?.(contestedIn(moves, own));
     isAsked = moves.some(({ move }) => isAskedOf(typedMove(move), own));
     for (const { ip, move } of moves) if (move.refused !== "") ended?.(ip);
 
     const owned = moves.filter(({ move }) => isSame(ownerOf(move), own));
-    const waiting = await awaitingChecks(central, owned, rollback?.marker);
+    const waiting = await awaitingChecks(central, owned, rollback.marker);
     options.waiting(waiting.ips, waiting.nodes);
     check.leaveOut(waiting.ips);
-    const ready = moves.filter(({ ip }) => !waiting.ips.includes(ip));
-    const coming = ready.filter(({ move }) => isComingTo(typedMove(move), own));
+    const checked = moves.filter(({ ip }) => !waiting.ips.includes(ip));
+    const unasked = await resumed.awaitingAnswers(central, member, owned);
+    const ready = checked.filter(({ ip }) => !unasked.includes(ip));
+    const coming = checked.filter(({ move }) => isComingTo(typedMove(move), own));
     awaited = awaitedIn(coming);
     const staying = moves.filter(({ move }) => isSame(move.to, own) || move.step === "releasing");
     await steps.dropReservations(new Set(staying.map(({ ip }) => ip)));
@@ -94,7 +100,7 @@ export function createMoves(options: MovesOptions): Moves {
 
     const waits = await advanceAll(actingAs(batched(central), member), ready);
     // What the comparison dropped leaves the store copy in a moment.
-    const due = dueAfter(waits, { soon: hasCompared, later: waiting.ips.length > 0 });
+    const due = dueAfter(waits, { soon: hasCompared || unasked.length > 0, later: waiting.ips.length > 0 });
     if (waits.has("set-up")) return awaitSetUp(waits.get("set-up") ?? [], due);
     if (check.hasMissing) await check.findMissing(central);
     return due ?? (check.hasMissing ? SILENT : coming.length > 0 ? MINUTE : undefined);

@@ -1,16 +1,19 @@
 // Task: keeps on disk what the node has seen in the store: the last step of a move, and the other nodes' blocks. A store that lacks
-// them was restored. The node then marks the restore, and reports the lost blocks with its check.
+// them was restored. The node then marks the restore, and reports the lost blocks with its check. It answers each question
+// of cluster/witnesses.ts after such a comparison.
 
 import { randomUUID } from "node:crypto";
+import { isSingle, overlaps } from "#core/address/prefix.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
-import { type RecordedBlock, blocksWithout, fateOf } from "#core/moves/restore.ts";
-import { HOUR, SECOND } from "#core/time.ts";
+import { RECONNECT_TIME, type RecordedBlock, blocksWithout, fateOf } from "#core/moves/restore.ts";
+import { HOUR, type Millis, SECOND } from "#core/time.ts";
 import type { KnownMove } from "#cluster/moves/read-moves.ts";
 import { lastStep, lastStepSchema } from "#cluster/moves/rollback.ts";
 import { readAs, readNode, readTombstone, valueIn } from "#cluster/records.ts";
 import { readBlocks } from "#cluster/registration.ts";
 import { checkText, lostInCheck, markerText, nodesInMarker } from "#cluster/roll-call.ts";
-import { type Condition, type Entry, type KeyChange, MAX_PAGE } from "#cluster/store.ts";
+import { type Condition, type Entry, type KeyChange, MAX_OPERATIONS, MAX_PAGE } from "#cluster/store.ts";
+import { answerText, answerTo } from "#cluster/witnesses.ts";
 import type { Joined } from "#broker/cluster/joined.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
 import { type SeenStore, nothingSeen, readSeenStore, writeSeenStore } from "./seen-store.ts";
@@ -25,17 +28,22 @@ interface Missing {
   readonly block: RecordedBlock;
   readonly fate: ReturnType<typeof fateOf>;
   readonly hasOwnerChecked: boolean;
+  /** The operator has forgotten or excused its owner. */
+  readonly isDismissed: boolean;
 }
 
 export interface Rollback {
-  readonly marker: Entry;
+  /** Of the store's last rollback. */
+  readonly marker: Entry | undefined;
   /** Present while this node has yet to compare its addresses. Call it after the comparison. */
   readonly confirm: (() => Promise<void>) | undefined;
+  /** Present while a question waits for this node. Call it last. */
+  readonly answer: (() => Promise<void>) | undefined;
 }
 
 export interface RollbackWatch extends Keeper {
-  /** The store's last rollback. Writes the marker if no other node has. Throws `stale-call` if another node was faster. */
-  check(joined: Membership): Promise<Rollback | undefined>;
+  /** Compares the store with the node's memory. Writes the marker if no other node has. Throws `stale-call` if another node was faster. */
+  check(joined: Membership): Promise<Rollback>;
   note(moves: readonly KnownMove[]): void;
   /** Takes all blocks of the store, after each change. */
   noteBlocks(cluster: string, blocks: readonly RecordedBlock[]): void;
@@ -55,6 +63,9 @@ export function watchRollback({ node, path, noticed, trouble }: RollbackOptions)
   let stored: readonly RecordedBlock[] = [];
   /** The registration in which the node has read the blocks itself. */
   let readIn: Condition | undefined;
+  let registeredAt: Millis = 0;
+  /** The last question that this registration has answered, or was not allowed to. */
+  let answered: bigint | undefined;
   const keeper = createKeeper({
     name: "seen moves",
     first: HOUR,
@@ -87,6 +98,17 @@ export function watchRollback({ node, path, noticed, trouble }: RollbackOptions)
     return revision < highest;
   }
 
+  /** A watch that a restore has interrupted may go on as if nothing was lost. The newest blocks show that. */
+  async function refreshBlocks({ central: { store, keys } }: Membership): Promise<void> {
+    const newest = stored
+      .filter(({ prefix }) => !isSingle(prefix))
+      .toSorted((one, other) => Number(other.revision - one.revision))
+      .slice(0, MAX_OPERATIONS);
+    const found = newest.length === 0 ? [] : await store.get(newest.map(({ prefix }) => keys.block(prefix)));
+    if (newest.some(({ revision }, at) => found[at]?.revision !== revision))
+      stored = await readBlocks(store, keys);
+  }
+
   /** Forgets the blocks that their owners have released, and returns the others that the store lacks. */
   async function missingBlocks(
     { central }: Membership,
@@ -103,7 +125,8 @@ export function watchRollback({ node, path, noticed, trouble }: RollbackOptions)
       const at = 3 * owners.indexOf(block.node);
       if (at < 0) return [];
       const owner = ownerIn(found.slice(at, at + 3), marker);
-      return { block, fate: fateOf(block, owner), hasOwnerChecked: owner.hasChecked };
+      const isDismissed = owner.isExcused || owner.endedEpoch >= block.epoch;
+      return { block, fate: fateOf(block, owner), hasOwnerChecked: owner.hasChecked, isDismissed };
     });
     const released = new Set(
       missing.flatMap(({ block, fate }) => (fate === "released" ? block : [])),
@@ -112,15 +135,21 @@ export function watchRollback({ node, path, noticed, trouble }: RollbackOptions)
     return missing.filter(({ fate }) => fate !== "released");
   }
 
-  async function check(joined: Membership): Promise<Rollback | undefined> {
+  async function check(joined: Membership): Promise<Rollback> {
     const { central, member } = joined;
     const { store, keys } = central;
     enter(member.cluster);
     const isLower = await hasLowerRevision(joined);
     const { by, revision, nodes } = seen;
     const own = keys.rollbackCheck(node);
-    const asked = [keys.lastMove, keys.lastMoveBy(by), keys.rollback, own];
-    const [last, lastSeen, marker, checked] = await store.get(asked);
+    const asked = [keys.lastMove, keys.lastMoveBy(by), keys.rollback, own, keys.question, keys.answer(node)];
+    const [last, lastSeen, marker, checked, question, ownAnswer] = await store.get(asked);
+    if (readIn !== member.fence) [registeredAt, answered] = [performance.now(), undefined];
+    const isAsked =
+      question !== undefined &&
+      question.revision !== answered &&
+      answerTo(question.revision, ownAnswer) === undefined;
+    if (isAsked) await refreshBlocks(joined);
     const unchanged = { key: keys.rollback, is: marker?.revision ?? "absent" } as const;
     const isPending = marker !== undefined && (checked?.revision ?? 0n) < marker.revision;
     const isNamed = (name: string): boolean =>
@@ -152,7 +181,17 @@ export function watchRollback({ node, path, noticed, trouble }: RollbackOptions)
       const value = checkText(blocksWithout(seen.blocks, await readBlocks(store, keys)));
       await writeAsMember(joined, unchanged, [{ key: own, value }]);
     }
-    return marker && { marker, confirm: isPending ? confirm : undefined };
+    async function answer(to: bigint): Promise<void> {
+      const isSteady = performance.now() - registeredAt >= RECONNECT_TIME;
+      const value = answerText(to, isSteady, doubtfulIn(missing, stored));
+      await writeAsMember(joined, unchanged, [{ key: keys.answer(node), value }]);
+      answered = to;
+    }
+    return {
+      marker,
+      confirm: isPending ? confirm : undefined,
+      answer: isAsked ? () => answer(question.revision) : undefined,
+    };
   }
 
   /** False if the node's role may not write these keys. That must not cost the node its membership. */
@@ -181,7 +220,7 @@ export function watchRollback({ node, path, noticed, trouble }: RollbackOptions)
     noteBlocks(cluster, blocks) {
       enter(cluster);
       stored = blocks;
-      const others = blocks.filter((block) => block.node !== node);
+      const others = blocks.filter((block) => block.node !== node && block.leaving !== true);
       const highest = blocks.reduce((most, one) => (one.revision > most ? one.revision : most), 0n);
       if (highest <= seen.highest && blocksWithout(others, seen.blocks).length === 0) return;
       remember({
@@ -191,6 +230,12 @@ export function watchRollback({ node, path, noticed, trouble }: RollbackOptions)
     },
   };
 }
+
+/** The blocks that look free, and that their owners may still have. The last step of a move shows the loss of a single address. */
+const doubtfulIn = (missing: readonly Missing[], stored: readonly RecordedBlock[]) =>
+  missing
+    .flatMap(({ block, isDismissed }) => (isDismissed || isSingle(block.prefix) ? [] : block))
+    .filter((block) => !stored.some(({ prefix }) => !isSingle(prefix) && overlaps(prefix, block.prefix)));
 
 /** The owner's record, its tombstone and its check. An invalid record counts as one of any epoch. */
 function ownerIn([record, ended, checked]: readonly (Entry | undefined)[], marker?: Entry) {
@@ -203,6 +248,7 @@ function ownerIn([record, ended, checked]: readonly (Entry | undefined)[], marke
   return {
     epoch: Math.max(...epochs.map((epoch) => epoch ?? 0)),
     revision: written > buried ? written : buried,
+    endedEpoch: epochs[1] ?? 0,
     hasChecked: isAfterMarker,
     isExcused: isAfterMarker && lostInCheck(checked) === undefined,
   };

@@ -6,6 +6,7 @@ import type { CentralStore } from "#cluster/central-store.ts";
 import { readRules } from "#cluster/cluster-settings.ts";
 import { join } from "#cluster/join.ts";
 import { type Estate, readEstate } from "#cluster/takeover/estate.ts";
+import { consultWitnesses } from "#cluster/witnesses.ts";
 import type { Place } from "#cluster/takeover/place.ts";
 import { takeOver, takenBefore } from "#cluster/takeover/take-over.ts";
 import type { Config } from "#config/load.ts";
@@ -42,6 +43,7 @@ export async function takePlace(
   await using _store = central.store;
   const before = await takenBefore(central, node, ownPlace(config).newcomer);
   if (before === undefined) await refusePool(config);
+  if (before === undefined && !dryRun) await consultWitnesses(central, node);
   const estate =
     before === undefined ? await readEstate(central, node, confirmPoweredOff) : undefined;
   const place = before ?? estate;

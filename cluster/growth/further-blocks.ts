@@ -25,6 +25,7 @@ import { settle } from "#cluster/settle.ts";
 import { type KeyChange, MAX_OPERATIONS } from "#cluster/store.ts";
 import { understood } from "#cluster/understood.ts";
 import { chooseUnserved } from "#cluster/unserved-block.ts";
+import { consultWitnesses } from "#cluster/witnesses.ts";
 import { admissionError } from "#cluster/admission-error.ts";
 
 /** Others that were faster each time. */
@@ -140,6 +141,7 @@ async function takeFree(
   choose: Choose<Block>,
 ): Promise<readonly Prefix[]> {
   const { store, keys } = central;
+  if (dryRun !== true) await consultWitnesses(central);
   await awaitRecovery(store, keys);
   const claimed = await claimedByOthers(store, keys, member.node);
   return take(central, member, (config, blocks) => choose(config, [...blocks, ...claimed]), dryRun);

@@ -10,6 +10,7 @@ import { refuseCollisionOn } from "#cluster/ipv6-prefix.ts";
 import { policyRefusal } from "#cluster/node-policies.ts";
 import type { CloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import { settle } from "#cluster/settle.ts";
+import { consultWitnesses } from "#cluster/witnesses.ts";
 import { singleOn } from "./cloud-part.ts";
 import { leavingChanges } from "./move-record.ts";
 import { type SeenAddress, type SeenParty, seeAddress } from "./move-view.ts";
@@ -32,7 +33,7 @@ export async function beginMove(
   hands: Pick<CloudHands, "look">,
   order: MoveOrder,
   signal: AbortSignal,
-  tries = TRIES,
+  { tries = TRIES, hasAsked = false } = {},
 ): Promise<boolean> {
   signal.throwIfAborted();
   const { ip, to } = order;
@@ -40,12 +41,17 @@ export async function beginMove(
   const seen = withoutRefusal(await seeAddress(central, ip, to));
   const found = planMove(seen);
   if ("refused" in found) throw refusal(found.refused, ip, to, seen);
-  if (found.plan === "go-on" || seen.to === undefined) return false;
+  if (found.plan === "go-on" || seen.to === undefined) {
+    if (!isClaimed(order)) await consultWitnesses(central);
+    return false;
+  }
   const from = seen.from ?? seen.to;
   const orphan = isClaimed(order) && !namesOrphan(order, seen) ? undefined : seen.orphan;
   if (isClaimed(order)) requireCheck(ip, seen, from, orphan !== undefined);
   if (from.isOver && orphan?.vm?.reservation !== undefined) requireRecords(ip, seen.to);
   requireSamePolicy(ip, seen, orphan, seen.to);
+  if (!hasAsked && restsOnStore(order, seen, from) && (await consultWitnesses(central)))
+    return beginMove(central, hands, order, signal, { tries, hasAsked: true });
   if (from.isOver) await requireChecked(central, ip, { nodes: [from.node] });
   // No other node is asked in such a move.
   if (from.node === to) await refuseWithheld(central, ip);
@@ -68,11 +74,15 @@ export async function beginMove(
   );
   if (outcome.made) return next.step === "releasing" && from.isAlive && !from.isOver;
   // A node took its next step in this moment, or is gone.
-  if (tries > 1) return beginMove(central, hands, order, signal, tries - 1);
+  if (tries > 1) return beginMove(central, hands, order, signal, { tries: tries - 1, hasAsked });
   throw new BrokerError("stale-call", `${ip} or ${to} kept changing during the command`, {
     hint: "run the same command again",
   });
 }
+
+/** Whether no living node will confirm that it has the address. One always does in a VM's migration. */
+const restsOnStore = (order: MoveOrder, { move }: SeenAddress, from: SeenParty): boolean =>
+  from.isOver || (!isClaimed(order) && (from.node === order.to || move !== undefined));
 
 /** A refused move is over. Its record stays where the command or broker that began it ended before the answer. */
 const withoutRefusal = (seen: SeenAddress): SeenAddress =>

@@ -3,7 +3,7 @@
 
 import * as z from "zod/mini";
 import type { Ip } from "#core/address/address.ts";
-import { containsIp } from "#core/address/prefix.ts";
+import { containsIp, formatPrefix } from "#core/address/prefix.ts";
 import { BrokerError } from "#core/errors.ts";
 import { awaitsRollCall } from "#core/moves/next-action.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
@@ -67,6 +67,22 @@ export async function refuseWithheld(central: CentralStore, ip: Ip): Promise<voi
   const { withheld } = await readRollCall(central);
   const holder = withheld.find(({ prefix }) => containsIp(prefix, ip));
   if (holder !== undefined) throw mayServe(holder.node, ip);
+}
+
+/** Throws `not-confirmed` if a node remembers blocks under this name. A new machine would get them, and check in their owner's place. */
+export async function refuseLostName(
+  central: Pick<CentralStore, "store" | "keys">,
+  node: string,
+): Promise<void> {
+  const lost = (await readRollCall(central)).withheld.find((block) => block.node === node);
+  if (lost === undefined) return;
+  throw new BrokerError(
+    "not-confirmed",
+    `the name ${node} belongs to a machine that may serve ${formatPrefix(lost.prefix)}, which the restored store lacks`,
+    {
+      hint: `give this machine its own --node-name. If the other one is permanently off, or is this machine with an emptied state folder: cocoon-net reclaim resume --without ${node}`,
+    },
+  );
 }
 
 function mayServe(node: string, subject: string): BrokerError {

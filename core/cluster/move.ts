@@ -13,7 +13,8 @@ export type MoveStep = (typeof MOVE_STEPS)[number];
  * What a broker says in its session that it can do; earlier releases say nothing. `routed-moves`: it has no cloud and routes single
  * addresses to other nodes. `checked-moves`: it checks why an address is fetched before it lets go. `vm-records`: it takes
  * a VM's record and reservation with its address. `no-follow`: it fetches no address for a MAC. `lost-blocks`: it reports the
- * blocks that a restored store has lost. `policies`: it enforces the VMs' network policies.
+ * blocks that a restored store has lost. `answers`: it compares the store with its memory when it is asked to.
+ * `policies`: it enforces the VMs' network policies.
  */
 export type Feature =
   | "routed-moves"
@@ -21,6 +22,7 @@ export type Feature =
   | "vm-records"
   | "no-follow"
   | "lost-blocks"
+  | "answers"
   | "policies";
 
 /** A machine under its name. */

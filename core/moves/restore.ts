@@ -1,12 +1,20 @@
-// The rule for a restored store. Each node remembers which node had which block, and reports the blocks that the store has lost.
-// Until a node has checked the store, the cluster gives away nothing that this node may have.
+// The rule for a restored store. Nothing is given away on the store's word alone: the running nodes first compare the store with
+// what they remember. If it has lost something, the cluster gives away nothing that a node may have until that node has checked it.
 
-import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
+import { type Prefix, formatPrefix, overlaps } from "#core/address/prefix.ts";
 import type { Block } from "#core/cluster/membership.ts";
+import { type Millis, SECOND } from "#core/time.ts";
+
+/** A running node has found a restored store by then, also where its connection broke without a reset. */
+export const RECONNECT_TIME: Millis = 20 * SECOND;
+/** For a node that is only busy. */
+const ANSWER_TIME: Millis = 3 * SECOND;
 
 /** A block or a single address, with the revision at which the store recorded its owner. */
 export interface RecordedBlock extends Block {
   readonly revision: bigint;
+  /** Its owner is releasing it. */
+  readonly leaving?: boolean;
 }
 
 const idOf = ({ node, epoch, prefix }: Block): string => `${node}@${epoch} ${formatPrefix(prefix)}`;
@@ -39,6 +47,37 @@ export interface OwnerFacts {
 export function fateOf(block: RecordedBlock, owner: OwnerFacts): "lost" | "released" | "open" {
   if (owner.epoch < block.epoch) return owner.isExcused ? "released" : "lost";
   return owner.revision > block.revision ? "released" : "open";
+}
+
+/** A running node's word that it has just compared the store with its memory, and has marked any loss that it can prove. */
+export interface WitnessAnswer {
+  /** The node has been registered for {@link RECONNECT_TIME}. It would have registered again after a restore. */
+  readonly isSteady: boolean;
+  /** Remembered blocks that the store lacks. Only their owners know whether they were released. */
+  readonly missing: readonly Block[];
+}
+
+/** A node that has crashed keeps its session for a while, and must not hold up the cluster. */
+export function isAnswered(
+  witnesses: readonly string[],
+  answers: ReadonlyMap<string, WitnessAnswer>,
+  waited: Millis,
+): boolean {
+  if (witnesses.every((node) => answers.has(node))) return true;
+  const isSteady = answers.values().some((answer) => answer.isSteady);
+  return waited >= (isSteady ? ANSWER_TIME : RECONNECT_TIME);
+}
+
+/** The nodes that have not answered, and may have a missing block that is not withheld yet. The store then counts as restored. */
+export function unexplainedOwners(
+  answers: ReadonlyMap<string, WitnessAnswer>,
+  withheld: RollCall["withheld"],
+): readonly string[] {
+  const isWithheld = ({ node, prefix }: Block): boolean =>
+    withheld.some((one) => one.node === node && overlaps(one.prefix, prefix));
+  const missing = [...answers.values()].flatMap((answer) => answer.missing);
+  const unexplained = missing.filter((block) => !answers.has(block.node) && !isWithheld(block));
+  return [...new Set(unexplained.map(({ node }) => node))];
 }
 
 /** A node's check of the store, or the operator's word in its place. */

@@ -116,6 +116,7 @@ test("a damaged file of seen moves is reported, and the check goes on", async ()
   const troubles: string[] = [];
   const trouble = (thrown: unknown) => void troubles.push(String(thrown));
   const watch = watchRollback({ node: ONE, path, noticed: () => undefined, trouble });
-  expect(await watch.check({ central: world, member: world.nodes[0]!.joined })).toBeUndefined();
+  const { marker } = await watch.check({ central: world, member: world.nodes[0]!.joined });
+  expect(marker).toBeUndefined();
   expect(troubles).toEqual([`Error: ${path} is damaged`]);
 });

@@ -3,7 +3,7 @@
 import { basename, join, resolve } from "node:path";
 import { type Plugin, build } from "esbuild";
 import { planting } from "#test/torture/cluster/planted-program.ts";
-import type { Edit } from "#test/torture/planted.ts";
+import { type Edit, edit } from "#test/torture/planted.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
 const EDGES = join(import.meta.dirname, "edges.ts");
@@ -30,6 +30,20 @@ const simulatedEdges: Plugin = {
   },
 };
 
+/** Every node parses the same few texts again and again, which took a sixth of the run. */
+const PARSED_ONCE = edit(
+  "cluster/records.ts",
+  "export function readAs<",
+  `const parsed = new Map();
+  export function readAs(schema, text) {
+    if (!parsed.has(schema) || parsed.get(schema).size > 2000) parsed.set(schema, new Map());
+    const known = parsed.get(schema);
+    if (!known.has(text)) known.set(text, parseAs(schema, text));
+    return known.get(text);
+  }
+  function parseAs<`,
+);
+
 /** Returns the path of the program. */
 export async function bundleSimulation(name: string, edits: readonly Edit[] = []): Promise<string> {
   const outfile = join(ROOT, "dist/simulation", `${name}.mjs`);
@@ -43,7 +57,7 @@ export async function bundleSimulation(name: string, edits: readonly Edit[] = []
     target: "node24",
     format: "esm",
     logLevel: "error",
-    plugins: [simulatedEdges, planting(edits)],
+    plugins: [simulatedEdges, planting([PARSED_ONCE, ...edits])],
   });
   return outfile;
 }

@@ -6,7 +6,7 @@ import { MEMBER_FILE, readEpoch } from "#state/member-file.ts";
 import { randomFrom } from "#test/torture/random.ts";
 import { addBlock, adopt, forget, move } from "./commands.ts";
 import type { Machine } from "./machine.ts";
-import { restoreStore } from "./restore.ts";
+import { restoreStore, restoreUnnoticed } from "./restore.ts";
 import { sleep, time } from "./time.ts";
 import type { Vm } from "./vm.ts";
 import { MACHINES, VMS, type World } from "./world.ts";
@@ -165,6 +165,14 @@ const FAULTS = {
       return restoreStore(world, { pauses: amount < 0.5 });
     },
   },
+  "store is restored unnoticed while a node is off": {
+    weight: 1.5,
+    on: isUp,
+    act(subject) {
+      subject.machine.powerOff();
+      return restoreUnnoticed(subject.world, () => giveAway(subject));
+    },
+  },
 } satisfies Record<string, Row>;
 
 const OPERATIONS: Record<Kind, Row> = { ...WORK, ...FAULTS };
@@ -188,6 +196,26 @@ async function addNode({ world, machine, amount }: Subject): Promise<boolean> {
   machine.powerOn();
   if (await adopt(world, machine, subnet)) machine.startBroker();
   return true;
+}
+
+/** Several requests for what a restored store may wrongly list as free. Machines that are off may boot first. */
+async function giveAway({ world, machine: off, vm, amount }: Subject): Promise<void> {
+  const { random } = time;
+  for (const machine of world.nodes())
+    if (machine !== off && !machine.isOn && random.chance(0.5)) {
+      machine.powerOn();
+      machine.startBroker();
+    }
+  await sleep(amount * 2_000);
+  const running = world.nodes().filter(({ isOn }) => isOn);
+  for (const machine of running) {
+    if (random.chance(0.3)) addBlock(world, machine);
+    for (const ip of machine.pool()?.away ?? []) void move(world, ip, machine.name, Infinity);
+  }
+  for (const stopped of world.vms.filter(({ host }) => host === undefined))
+    if (running.length > 0) stopped.runOn(random.pick(running));
+  const machine = world.machines.find((one) => !isNode(one, world));
+  if (machine !== undefined) await addNode({ world, machine, vm, amount });
 }
 
 async function forgetHost({ world, machine }: Subject): Promise<boolean> {

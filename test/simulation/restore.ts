@@ -8,11 +8,14 @@ import { containsIp } from "#core/address/prefix.ts";
 import { MEMBER_FILE, readEpoch } from "#state/member-file.ts";
 import { command, forget } from "./commands.ts";
 import type { Machine } from "./machine.ts";
+import type { Snapshot } from "./store.ts";
 import { sleep, time } from "./time.ts";
 import { ADDRESSES, type World } from "./world.ts";
 
 /** A running node has reconnected by then, and the backup's sessions have ended. */
 const SETTLED = 45_000;
+/** A node whose connection broke without a reset finds out at the next renewal of its session. */
+const RECONNECTED = 15_000;
 /** A node has written to its disk what it learned so long ago. */
 const WRITTEN = 2_000;
 
@@ -35,12 +38,10 @@ async function isInUseAgain(world: World, node: string, epoch: number): Promise<
   return machine !== undefined && (await readEpoch(`/${node}/${MEMBER_FILE}`)) <= epoch;
 }
 
-/** Without `pauses`, the operator leaves it to the nodes to notice. */
-export async function restoreStore(world: World, { pauses }: { pauses: boolean }) {
-  const { store, backup } = world;
-  if (backup === undefined || store.isDown) return false;
-  store.restore(backup);
-  const lost = ADDRESSES.flatMap((ip) =>
+/** Restores the backup. Returns each address whose owner the store has lost, with the nodes that know that owner. */
+function goBack(world: World, backup: Snapshot) {
+  world.store.restore(backup);
+  return ADDRESSES.flatMap((ip) =>
     world
       .nodes()
       .filter((node) => node.has(ip) && ownerInStore(world, ip) !== node.name)
@@ -50,17 +51,52 @@ export async function restoreStore(world: World, { pauses }: { pauses: boolean }
         return { ip, witnesses: [owner, ...world.nodes().filter(knows)] };
       }),
   );
+}
+
+const isMember = (node: Machine) => node.serving?.member.joined() !== undefined && !node.path.isCut;
+
+async function forgetAgain(world: World): Promise<void> {
+  for (const { node, epoch } of world.forgotten)
+    if (!(await isInUseAgain(world, node, epoch))) await forget(world, node, epoch);
+}
+
+/** The operator waits for the nodes. Without `pauses`, they must notice the restore themselves. */
+export async function restoreStore(world: World, { pauses }: { pauses: boolean }) {
+  const { store, backup } = world;
+  if (backup === undefined || store.isDown) return false;
+  const lost = goBack(world, backup);
   if (pauses) await command(world, "reclaim pause", (central) => pauseReclaim(central, "restore"));
   await sleep(SETTLED - 10_000);
-  const isMember = (node: Machine) =>
-    node.serving?.member.joined() !== undefined && !node.path.isCut;
   const reachable = world.nodes().filter((node) => isMember(node) && !store.isDown);
   await sleep(10_000);
   for (const { ip, witnesses } of lost)
     if (!witnesses.some((node) => reachable.includes(node) && isMember(node)))
       world.undetectable.add(ip);
-  for (const { node, epoch } of world.forgotten)
-    if (!(await isInUseAgain(world, node, epoch))) await forget(world, node, epoch);
+  await forgetAgain(world);
   if (pauses) await command(world, "reclaim resume", resumeReclaim);
+  return true;
+}
+
+/**
+ * Nobody waits: `next` happens at once, while the running nodes take up to `RECONNECTED` to find the store again. A node counts as
+ * a witness if the backup shows it as running, and no other fault keeps it from answering.
+ */
+export async function restoreUnnoticed(world: World, next: () => Promise<unknown>) {
+  const { store, backup } = world;
+  if (backup === undefined || store.isDown) return false;
+  const members = world.nodes().filter((node) => node.broker?.member.joined() !== undefined);
+  const lost = goBack(world, backup);
+  const isShown = ({ name }: Machine) => store.get(keys.sessions(name))?.value.includes('"broker"');
+  const isHealthy = (node: Machine) =>
+    isMember(node) && node.path.delay < 100 && node.process.writesLeft === Infinity;
+  for (const { ip, witnesses } of lost) {
+    // Such a node was cut off from before the change until the restore, and may vouch for the store.
+    const isMissed = members.some((node) => !witnesses.includes(node));
+    if (isMissed || !witnesses.some((node) => isHealthy(node) && isShown(node)))
+      world.undetectable.add(ip);
+  }
+  for (const { path } of members) path.reconnectsAt = time.now + time.random.below(RECONNECTED);
+  await Promise.all([next(), sleep(SETTLED)]);
+  await forgetAgain(world);
   return true;
 }

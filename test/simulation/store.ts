@@ -32,6 +32,8 @@ export interface Snapshot {
 /** One machine's way to the store. */
 export interface StorePath {
   isCut: boolean;
+  /** It reaches the store no earlier. */
+  reconnectsAt?: number;
   /** The longest time that a request or an answer takes. */
   delay: number;
   /** So many of the next transactions are made, and get no answer. */
@@ -144,7 +146,7 @@ const unreachable = () => new BrokerError("store-unavailable", "the store does n
 
 export function connect(server: StoreServer, path: StorePath): CentralStore {
   const closed = new AbortController();
-  const isAway = () => path.isCut || server.isDown;
+  const isAway = () => path.isCut || server.isDown || time.now < (path.reconnectsAt ?? 0);
   const travel = () => sleep(1 + time.random.below(path.delay));
   let highest = 0n;
   let lastMade: string | undefined;

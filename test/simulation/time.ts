@@ -3,6 +3,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import crypto from "node:crypto";
 import { syncBuiltinESMExports } from "node:module";
+import os from "node:os";
 import timers from "node:timers/promises";
 import { randomFrom } from "#test/torture/random.ts";
 
@@ -53,7 +54,13 @@ class Timer {
 
   enqueue(at: number): void {
     this.at = at;
-    queue.splice(queue.findLastIndex((other) => other.at > at) + 1, 0, this);
+    let [low, high] = [0, queue.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (queue[middle]!.at > at) low = middle + 1;
+      else high = middle;
+    }
+    queue.splice(low, 0, this);
   }
 
   refresh(): this {
@@ -69,6 +76,7 @@ class Timer {
 
 /** The next timer is last. Timers of the same moment fire in the order in which they were set. */
 let queue: Timer[] = [];
+let clearedCount = 0;
 export const time = { now: 0, random: randomFrom(0) };
 
 export function resetTime(seed: number): void {
@@ -80,20 +88,28 @@ export function resetTime(seed: number): void {
 export const sleep = (delay: number) =>
   new Promise<void>((resolve) => void setTimeout(resolve, delay));
 
+/** Runs all callbacks of settled promises now. A turn of the event loop for each timer would take a tenth of the run. */
+const drainPromises = (process as unknown as { _tickCallback(): void })._tickCallback;
+
 /** Fires timers until the work has ended. `check` runs after each timer and all that it has set off. */
 export async function runUntilDone(work: Promise<void>, check: () => void): Promise<void> {
   let isDone = false;
   const end = () => void (isDone = true);
   work.then(end, end);
-  for (let atOnce = 0; ; atOnce++) {
-    await new Promise(realImmediate);
-    check();
-    if (isDone) return work;
-    const timer = nextTimer();
-    if (timer.at > time.now) [time.now, atOnce] = [timer.at, 0];
-    if (atOnce > MAX_AT_ONCE) throw new Error(`${timer.owner.name} runs without a pause`);
-    timer.owner.run(timer.action);
+  function fireTimers(): void {
+    for (let atOnce = 0; ; atOnce++) {
+      drainPromises();
+      check();
+      if (isDone) return;
+      const timer = nextTimer();
+      if (timer.at > time.now) [time.now, atOnce] = [timer.at, 0];
+      if (atOnce > MAX_AT_ONCE) throw new Error(`${timer.owner.name} runs without a pause`);
+      timer.owner.run(timer.action);
+    }
   }
+  // Promises cannot be drained from inside the callback of one.
+  await new Promise((resolve) => realImmediate(() => resolve(Promise.try(fireTimers))));
+  return work;
 }
 
 function nextTimer(): Timer {
@@ -107,11 +123,13 @@ function nextTimer(): Timer {
 
 function clear(timer: Timer | undefined): void {
   if (timer !== undefined) timer.isCleared = true;
+  // Most cleared timers are far in the future, and would make the queue long.
+  if (++clearedCount % 256 === 0) queue = queue.filter(({ isCleared }) => !isCleared);
 }
 
 type Action = (...values: unknown[]) => void;
 
-/** Replaces this process's clocks, timers and random numbers for good. */
+/** Replaces this process's clocks, timers, random numbers and interfaces for good. */
 export function installTime(): void {
   const wallClock = () => WALL_CLOCK_AT_START + time.now;
   class VirtualDate extends Date {
@@ -142,6 +160,9 @@ export function installTime(): void {
     setTimeout(() => limit.abort(), delay);
     return limit.signal;
   };
+  os.networkInterfaces = () => ({
+    eth0: [{ mac: currentProcess().name, family: "IPv6" } as os.NetworkInterfaceInfo],
+  });
   performance.now = () => time.now;
   Math.random = () => time.random.real();
   crypto.randomUUID = () => `${time.random.below(2 ** 32)}-0-0-0-${time.random.below(2 ** 32)}`;
