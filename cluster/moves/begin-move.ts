@@ -50,11 +50,11 @@ export async function beginMove(
   if (isClaimed(order)) requireCheck(ip, seen, from, orphan !== undefined);
   if (from.isOver && orphan?.vm?.reservation !== undefined) requireRecords(ip, seen.to);
   requireSamePolicy(ip, seen, orphan, seen.to);
-  if (!hasAsked && restsOnStore(order, seen, from) && (await consultWitnesses(central)))
-    return beginMove(central, hands, order, signal, { tries, hasAsked: true });
   if (from.isOver) await requireChecked(central, ip, { nodes: [from.node] });
   // No other node is asked in such a move.
   if (from.node === to) await refuseWithheld(central, ip);
+  if (!hasAsked && restsOnStore(order, seen, from) && (await consultWitnesses(central)))
+    return beginMove(central, hands, order, signal, { tries, hasAsked: true });
   if (isCloud(seen.to.platform)) await refuseCollisionOn(central, to);
   if (isCloud(seen.to.platform)) await checkCloud(hands, ip, [from, seen.to], signal);
   const next = moveBetween(

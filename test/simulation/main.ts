@@ -16,6 +16,8 @@ const { values } = parseArgs({
   options: {
     seed: { type: "string", default: "1" },
     faults: { type: "string", default: "1000" },
+    part: { type: "string", default: "0" },
+    parts: { type: "string", default: "1" },
     only: { type: "string" },
     plan: { type: "string" },
     failure: { type: "string" },
@@ -60,11 +62,13 @@ async function play(plan: Plan): Promise<boolean> {
 }
 
 installTime();
+const parts = Number(values.parts);
+const share = Number(values.faults) / parts;
 let hasPassed = true;
 if (values.plan !== undefined)
   hasPassed = await play(JSON.parse(readFileSync(values.plan, "utf8")));
 else
-  for (let episode = 0; hasPassed && faults() < Number(values.faults); episode++)
+  for (let episode = Number(values.part); hasPassed && faults() < share; episode += parts)
     hasPassed = await play(planOf(episodeSeed(Number(values.seed), episode), OPERATIONS, only));
 
 if (hasPassed) {

@@ -2,14 +2,18 @@
 
 import { Keys } from "#cluster/keys.ts";
 import type { Ip } from "#core/address/address.ts";
+import type { Prefix } from "#core/address/prefix.ts";
+import { servedBlocks } from "#core/holdings/holdings.ts";
 import { MEMBER_FILE, readEpoch } from "#state/member-file.ts";
 import { randomFrom } from "#test/torture/random.ts";
 import { addBlock, adopt, forget, move } from "./commands.ts";
+import { deleteMovedKey, giveSubnetTwice, returnForgotten, reuseName } from "./damage.ts";
+import { files } from "./edges.ts";
 import type { Machine } from "./machine.ts";
 import { restoreStore, restoreUnnoticed } from "./restore.ts";
 import { sleep, time } from "./time.ts";
 import type { Vm } from "./vm.ts";
-import { MACHINES, VMS, type World } from "./world.ts";
+import { ADDRESSES, MACHINES, VMS, type World } from "./world.ts";
 
 export interface Operation {
   readonly kind: Kind;
@@ -175,9 +179,35 @@ const FAULTS = {
   },
 } satisfies Record<string, Row>;
 
-const OPERATIONS: Record<Kind, Row> = { ...WORK, ...FAULTS };
-export type Kind = keyof typeof WORK | keyof typeof FAULTS;
-export const isFault = (kind: string) => kind in FAULTS;
+/** Played only where a run names them. */
+const DAMAGE = {
+  "key of a moved address is deleted": {
+    weight: 2,
+    on: hasBroker,
+    act: ({ world, machine }) => deleteMovedKey(world, machine),
+  },
+  "subnet's key names another node": {
+    weight: 2,
+    on: hasBroker,
+    act: ({ world, machine }) => giveSubnetTwice(world, machine),
+  },
+  "old state folder returns": {
+    weight: 4,
+    act: ({ world, amount }) => returnForgotten(world, amount),
+  },
+  "lost name is used again": {
+    weight: 2,
+    on: isUp,
+    act({ world, machine }) {
+      machine.powerOff();
+      return restoreUnnoticed(world, () => reuseName(world, machine));
+    },
+  },
+} satisfies Record<string, Row>;
+
+const OPERATIONS: Record<Kind, Row> = { ...WORK, ...FAULTS, ...DAMAGE };
+export type Kind = keyof typeof WORK | keyof typeof FAULTS | keyof typeof DAMAGE;
+export const isFault = (kind: string) => kind in FAULTS || kind in DAMAGE;
 
 /** The command is killed in one case of three. */
 function moveByCommand({ world, machine, vm, amount }: Subject): boolean {
@@ -189,8 +219,8 @@ function moveByCommand({ world, machine, vm, amount }: Subject): boolean {
 }
 
 /** A retired machine is repaired, and may ask for its old subnet. */
-async function addNode({ world, machine, amount }: Subject): Promise<boolean> {
-  const subnet = amount < 0.5 ? machine.holdings()?.first.subnet : undefined;
+async function addNode({ world, machine, amount }: Subject, named?: Prefix): Promise<boolean> {
+  const subnet = named ?? (amount < 0.5 ? machine.holdings()?.first.subnet : undefined);
   if (machine.isRetired) machine.wipe();
   machine.isRetired = false;
   machine.powerOn();
@@ -212,20 +242,29 @@ async function giveAway({ world, machine: off, vm, amount }: Subject): Promise<v
     if (random.chance(0.3)) addBlock(world, machine);
     for (const ip of machine.pool()?.away ?? []) void move(world, ip, machine.name, Infinity);
   }
+  for (const ip of ADDRESSES)
+    if (world.store.get(keys.orphans(ip)) && running.length > 0 && random.chance(0.5))
+      void move(world, ip, random.pick(running).name, Infinity);
   for (const stopped of world.vms.filter(({ host }) => host === undefined))
     if (running.length > 0) stopped.runOn(random.pick(running));
   const machine = world.machines.find((one) => !isNode(one, world));
-  if (machine !== undefined) await addNode({ world, machine, vm, amount });
+  const looksFree = servedBlocks(off.holdings()!)
+    .map(({ subnet }) => subnet)
+    .find((subnet) => world.store.get(keys.block(subnet)) === undefined);
+  if (machine !== undefined) await addNode({ world, machine, vm, amount }, looksFree);
 }
 
-async function forgetHost({ world, machine }: Subject): Promise<boolean> {
+async function forgetHost({ world, machine, amount }: Subject): Promise<boolean> {
   if (world.nodes().length < 3) return false;
   machine.powerOff();
   while (world.store.isDown || world.store.get(keys.sessions(machine.name))) await sleep(1_000);
-  const epoch = await readEpoch(`${machine.config.stateDir}/${MEMBER_FILE}`);
+  const file = `${machine.config.stateDir}/${MEMBER_FILE}`;
+  const [epoch, subnet] = [await readEpoch(file), machine.holdings()?.first.subnet];
   machine.isRetired = true;
-  world.forgotten.push({ node: machine.name, epoch });
+  world.forgotten.push({ node: machine.name, epoch, subnet, state: files.get(file) });
   await forget(world, machine.name, epoch);
+  // Such a backup offers the addresses of the host's VMs a second time.
+  if (amount < 0.3) world.backup = world.store.snapshot();
   return true;
 }
 
@@ -255,7 +294,7 @@ export async function perform(world: World, operation: Operation, played: Operat
 export function planOf(seed: number, length: number, only?: RegExp): Plan {
   const random = randomFrom(seed);
   const kinds = Object.entries(OPERATIONS).flatMap(([kind, { weight }]) =>
-    isFault(kind) && (only ? !only.test(kind) : random.chance(0.3))
+    isFault(kind) && (only ? !only.test(kind) : kind in DAMAGE || random.chance(0.3))
       ? []
       : Array<Kind>(2 * weight).fill(kind as Kind),
   );

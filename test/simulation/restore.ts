@@ -89,14 +89,22 @@ export async function restoreUnnoticed(world: World, next: () => Promise<unknown
   const isShown = ({ name }: Machine) => store.get(keys.sessions(name))?.value.includes('"broker"');
   const isHealthy = (node: Machine) =>
     isMember(node) && node.path.delay < 100 && node.process.writesLeft === Infinity;
-  for (const { ip, witnesses } of lost) {
+  const unwitnessed = lost.filter(({ ip, witnesses }) => {
     // Such a node was cut off from before the change until the restore, and may vouch for the store.
     const isMissed = members.some((node) => !witnesses.includes(node));
-    if (isMissed || !witnesses.some((node) => isHealthy(node) && isShown(node)))
-      world.undetectable.add(ip);
-  }
+    const isWitnessed = !isMissed && witnesses.some((node) => isHealthy(node) && isShown(node));
+    return !isWitnessed && !world.undetectable.has(ip);
+  });
+  for (const { ip } of unwitnessed) world.undetectable.add(ip);
   for (const { path } of members) path.reconnectsAt = time.now + time.random.below(RECONNECTED);
   await Promise.all([next(), sleep(SETTLED)]);
+  for (const { ip, witnesses } of unwitnessed) {
+    const owner = witnesses[0]!;
+    const isAlone = world.nodes().every((node) => node.has(ip) === (node === owner));
+    const isRecorded = ownerInStore(world, ip) === owner.name && !store.get(keys.moves(ip));
+    if (isAlone && isRecorded && isMember(owner) && world.nodes().every(isMember))
+      world.undetectable.delete(ip);
+  }
   await forgetAgain(world);
   return true;
 }

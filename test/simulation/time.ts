@@ -108,7 +108,15 @@ export async function runUntilDone(work: Promise<void>, check: () => void): Prom
     }
   }
   // Promises cannot be drained from inside the callback of one.
-  await new Promise((resolve) => realImmediate(() => resolve(Promise.try(fireTimers))));
+  await new Promise<void>((resolve, reject) =>
+    realImmediate(() => {
+      try {
+        resolve(fireTimers());
+      } catch (thrown) {
+        reject(thrown);
+      }
+    }),
+  );
   return work;
 }
 

@@ -1,9 +1,10 @@
 // All that one simulated run has: the store, the machines, the VMs, and a trace of what happened.
 
 import { type Ip, ipFromNumber } from "#core/address/address.ts";
-import { parsePrefix, prefixSize } from "#core/address/prefix.ts";
+import { type Prefix, parsePrefix, prefixSize } from "#core/address/prefix.ts";
 import { files } from "./edges.ts";
 import { Machine } from "./machine.ts";
+import { faultInChanges } from "./store-rules.ts";
 import { type Snapshot, StoreServer } from "./store.ts";
 import { time } from "./time.ts";
 import { Vm } from "./vm.ts";
@@ -27,7 +28,13 @@ export class World {
   readonly trace: string[] = [];
   backup: Snapshot | undefined;
   /** The epochs that the operator has forgotten, which a restore may bring back. */
-  readonly forgotten: { readonly node: string; readonly epoch: number }[] = [];
+  readonly forgotten: {
+    readonly node: string;
+    readonly epoch: number;
+    readonly subnet: Prefix | undefined;
+    /** The text of its member file. */
+    readonly state: string | undefined;
+  }[] = [];
   /** A restore lost the owner of these addresses, and no node could say so. The manual admits their duplicates. */
   readonly undetectable = new Set<Ip>();
   /** How many operations of each kind took effect. */
@@ -41,6 +48,8 @@ export class World {
     this.store.onChange = (changes) => {
       for (const change of changes)
         this.note(`store: ${change.key} ${"value" in change ? change.value : "is deleted"}`);
+      const fault = faultInChanges(this.store, changes);
+      if (fault !== undefined) this.fail(fault);
     };
   }
 
