@@ -2,6 +2,7 @@
 
 import type { Ip } from "#core/address/address.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
+import type { Change } from "#core/ledger/record.ts";
 import { BrokerError } from "#core/errors.ts";
 import { SECOND } from "#core/time.ts";
 import { problemOf } from "#core/problems/table.ts";
@@ -119,3 +120,8 @@ export function keepClusterNames(options: NamesOptions): ClusterNames {
     },
   };
 }
+
+export const isOfReservation = (change: Change): boolean =>
+  change.op === "put"
+    ? change.record.kind === "reservation"
+    : change.key.startsWith("cursor reserved:");

@@ -49,8 +49,28 @@ export function localFacts({ ledger, pool, ports, ahead }: FollowerNode): LocalF
   };
 }
 
+interface VmWatchers {
+  readonly departures: { note(mac: Mac): void };
+  readonly stranded: { note(mac: Mac, source: Ip): void };
+  readonly follower: Follower;
+  /** An address waits elsewhere for a VM's name. */
+  readonly awaitsNames: () => boolean;
+}
+
+/** Passes on the VMs that have a lease here, and each one that a port shows from now on. */
+export function noteVms(here: FollowerNode, watchers: VmWatchers): void {
+  const { departures, stranded, follower, awaitsNames } = watchers;
+  for (const { mac } of here.ledger.leases()) if (mac !== undefined) departures.note(mac);
+  here.ports.watch((mac, frame) => {
+    departures.note(mac);
+    if (frame?.source !== undefined) stranded.note(mac, frame.source);
+    // A paused VM keeps its port, and must not fetch its address back.
+    if (frame !== undefined && awaitsNames()) wakeByName(here, follower, mac);
+  });
+}
+
 /** The MAC has sent a frame. The host's name for it counts only for a VM's first interface. */
-export function wakeByName({ ledger, ports }: FollowerNode, follower: Follower, mac: Mac): void {
+function wakeByName({ ledger, ports }: FollowerNode, follower: Follower, mac: Mac): void {
   const record = ledger.vms.ofMac(mac);
   if (record !== undefined)
     return follower.wake(mac, record.macs[0] === mac ? record.name : undefined);

@@ -6,8 +6,10 @@ import { randomUUID } from "node:crypto";
 import type { Ip, Mac } from "#core/address/address.ts";
 import { isSame } from "#core/cluster/move.ts";
 import { BrokerError, toBrokerError } from "#core/errors.ts";
+import { type Settlement, settleDifference } from "#core/moves/difference.ts";
 import { capabilitiesOf, isCloud } from "#core/platforms.ts";
 import {
+  type Holdings,
   furtherPrefixes,
   hasAddress,
   hostedAddresses,
@@ -17,10 +19,10 @@ import {
 import type { CentralStore } from "#cluster/central-store.ts";
 import { restoreBlocks } from "#cluster/growth/further-blocks.ts";
 import type { Move } from "#cluster/moves/move-record.ts";
-import { seeAddress } from "#cluster/moves/move-view.ts";
+import { type SeenAddress, seeAddress } from "#cluster/moves/move-view.ts";
 import { moveBetween } from "#cluster/moves/new-move.ts";
 import { singlesIn } from "#cluster/moves/singles.ts";
-import { readBlock } from "#cluster/records.ts";
+import { readBlock, valueIn } from "#cluster/records.ts";
 import type { Member } from "#cluster/registration.ts";
 import { settle } from "#cluster/settle.ts";
 import type { Revision } from "#cluster/store.ts";
@@ -46,74 +48,97 @@ export interface Repairing {
   readonly macOf: (ip: Ip) => Mac | undefined;
 }
 
+/** An address that the pool has, and that the store does not record for this node. */
+interface Difference {
+  readonly ip: Ip;
+  /** Of its single key. */
+  readonly is: Revision | "absent";
+  /** It lies outside the node's blocks, and so needs that key. */
+  readonly isHosted: boolean;
+}
+
 /** Puts right in the store what it cannot know. */
 export async function compareAddresses(
   central: CentralStore,
-  { node, epoch, fence, subnet, singles }: NamedMember,
+  member: NamedMember,
   file: PoolFile,
   ownInCloud: OwnInCloud,
-  repairing?: Repairing,
+  { contested, macOf }: Repairing = { contested: new Set(), macOf: () => undefined },
 ): Promise<Compared> {
-  const { store, keys } = central;
-  const me = { node, epoch };
   const holdings = holdingsOf(file);
-  const strays = hostedAddresses(holdings);
-  const elsewhere = [];
-  for (const block of [subnet, ...furtherPrefixes(holdings, isInService)])
-    elsewhere.push(
-      ...(await singlesIn(central, block)).filter(({ holder }) => !isSame(holder, me)),
-    );
-  const found = strays.length === 0 ? [] : await store.get(strays.map(keys.single));
-  const doubtful = new Map<Ip, { readonly is: Revision | "absent"; readonly value?: string }>();
-  for (const { ip, revision } of elsewhere)
-    if (hasAddress(holdings, ip)) doubtful.set(ip, { is: revision });
-  for (const [index, ip] of strays.entries()) {
-    const entry = found[index];
-    const read = readBlock(entry?.value ?? "");
-    if (!("value" in read && isSame(read.value, me)))
-      doubtful.set(ip, { is: entry?.revision ?? "absent", value: JSON.stringify(me) });
-  }
-  const { contested = new Set<Ip>() } = repairing ?? {};
-  for (const ip of contested) doubtful.delete(ip);
-  const own = new Set(doubtful.size === 0 ? [] : await ownInCloud([...doubtful.keys()]));
-  for (const [ip, { is, ...change }] of doubtful) {
-    const seen = isCloud(file.platform) ? undefined : await seeAddress(central, ip, node);
-    const { from, to } = seen ?? {};
-    if (from?.isOver === true || from?.node === node) own.add(ip);
-    let question: string | undefined;
-    if (seen && from && to && !from.isOver && from.node !== node) {
-      const mac = repairing?.macOf(ip);
-      const lease = own.has(ip) && mac ? { mac, until: new Date().toISOString() } : undefined;
-      // An earlier release refuses a claim for a name that nobody has.
-      const move = moveBetween({ ...seen, move: undefined, lease }, from, to, { wakes: "" });
-      question = JSON.stringify({
-        ...move,
-        repair: own.has(ip) ? "taken" : "asked",
-      } satisfies Move);
-    }
-    if (!own.has(ip) && (question === undefined || seen?.move !== undefined)) continue;
-    const { made } = await store.transaction({
-      id: randomUUID(),
-      conditions: [fence, { key: keys.single(ip), is }],
-      changes: [
-        ...(own.has(ip) ? [{ key: keys.single(ip), ...change }] : []),
-        { key: keys.unusual, value: node },
-        // The node that missed the address may have begun a move of it.
-        { key: keys.moves(ip), ...(question !== undefined && { value: question }) },
-      ],
+  const { elsewhere, differences } = await readDifferences(central, member, holdings);
+  const open = differences.filter(({ ip }) => !contested.has(ip));
+  const witnessed = open.length === 0 ? new Set() : await ownInCloud(open.map(({ ip }) => ip));
+  const lost = new Set(elsewhere.difference(contested));
+  for (const difference of open) {
+    const { ip } = difference;
+    const seen = isCloud(file.platform) ? undefined : await seeAddress(central, ip, member.node);
+    const settlement = settleDifference({
+      node: member.node,
+      isWitnessed: witnessed.has(ip),
+      named: seen?.from,
+      canAsk: seen?.to !== undefined,
+      isMoving: seen?.move !== undefined,
     });
-    // The home node may have claimed it while the cloud was asked. The caller compares again.
-    if (!made) throw new BrokerError("stale-call", `the owner of ${ip} changed meanwhile`);
+    const repair = seen && repairOf(settlement, seen, macOf(ip));
+    const keeps = settlement === "record" || settlement === "take";
+    if (settlement !== "drop") await correct(central, member, difference, { keeps, repair });
+    if (keeps) lost.delete(ip);
+    else lost.add(ip);
   }
-  const others = new Set(elsewhere.map(({ ip }) => ip));
-  return {
-    lost: others.union(new Set(doubtful.keys())).difference(own.union(contested)),
-    missing: new Set(
-      [...file.away.filter((ip) => isHome(holdings, ip)), ...singles].filter(
-        (ip) => !hasAddress(holdings, ip) && !others.has(ip),
-      ),
-    ),
-  };
+  const expected = [...file.away.filter((ip) => isHome(holdings, ip)), ...member.singles];
+  const missing = expected.filter((ip) => !hasAddress(holdings, ip) && !elsewhere.has(ip));
+  return { lost, missing: new Set(missing) };
+}
+
+/** `elsewhere`: the addresses of this node's blocks that the store records for other nodes. */
+async function readDifferences(central: CentralStore, member: NamedMember, holdings: Holdings) {
+  const { store, keys } = central;
+  const away = [];
+  for (const block of [member.subnet, ...furtherPrefixes(holdings, isInService)])
+    away.push(...(await singlesIn(central, block)).filter(({ holder }) => !isSame(holder, member)));
+  const differences = new Map<Ip, Difference>();
+  for (const { ip, revision } of away)
+    if (hasAddress(holdings, ip)) differences.set(ip, { ip, is: revision, isHosted: false });
+  const hosted = hostedAddresses(holdings);
+  const found = hosted.length === 0 ? [] : await store.get(hosted.map(keys.single));
+  for (const [at, ip] of hosted.entries()) {
+    const holder = valueIn(found[at], readBlock);
+    if (holder === undefined || !isSame(holder, member))
+      differences.set(ip, { ip, is: found[at]?.revision ?? "absent", isHosted: true });
+  }
+  return { elsewhere: new Set(away.map(({ ip }) => ip)), differences: [...differences.values()] };
+}
+
+/** The move that carries the question to the node that the store names. */
+function repairOf(settlement: Settlement, seen: SeenAddress, mac: Mac | undefined): Move | undefined {
+  const { from, to } = seen;
+  if ((settlement !== "take" && settlement !== "ask") || !from || !to) return undefined;
+  const lease = settlement === "take" && mac ? { mac, until: new Date().toISOString() } : undefined;
+  // An earlier release refuses a claim for a name that nobody has.
+  const move = moveBetween({ ...seen, move: undefined, lease }, from, to, { wakes: "" });
+  return { ...move, repair: settlement === "take" ? "taken" : "asked" };
+}
+
+async function correct(
+  { store, keys }: CentralStore,
+  { node, epoch, fence }: NamedMember,
+  { ip, is, isHosted }: Difference,
+  { keeps, repair }: { readonly keeps: boolean; readonly repair: Move | undefined },
+): Promise<void> {
+  const key = keys.single(ip);
+  const { made } = await store.transaction({
+    id: randomUUID(),
+    conditions: [fence, { key, is }],
+    changes: [
+      ...(keeps ? [{ key, ...(isHosted && { value: JSON.stringify({ node, epoch }) }) }] : []),
+      { key: keys.unusual, value: node },
+      // The node that missed the address may have begun a move of it.
+      { key: keys.moves(ip), ...(repair && { value: JSON.stringify(repair) }) },
+    ],
+  });
+  // The home node may have claimed it while the cloud was asked. The caller compares again.
+  if (!made) throw new BrokerError("stale-call", `the owner of ${ip} changed meanwhile`);
 }
 
 /**

@@ -2,38 +2,29 @@
 
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
-import { type Prefix, formatPrefix, parsePrefix, singlePrefix } from "#core/address/prefix.ts";
-import type { Pool } from "#core/address/range.ts";
 import { isCloud } from "#core/platforms.ts";
 import { API_VERSION, type ClusterStatus } from "#api/contract.ts";
 import type { Problem } from "#api/problems.ts";
-import { asError, inWords } from "#core/errors.ts";
-import { availableIn } from "#core/decide/capacity.ts";
-import { countCooling, countQuarantined } from "#core/ledger/handed-over.ts";
-import type { Ledger } from "#core/ledger/ledger.ts";
+import { asError } from "#core/errors.ts";
 import { SECOND } from "#core/time.ts";
-import { isOfPool, poolSize } from "#core/space/pool.ts";
-import { furtherPrefixes, hostedAddresses, isInService } from "#core/holdings/holdings.ts";
+import { isOfPool } from "#core/space/pool.ts";
 import { isServed } from "#core/ledger/static-hosts.ts";
-import { problemOf } from "#core/problems/table.ts";
-import { isRefusal } from "#cluster/admission-error.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import { openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import { openCentralStore, shownAddress } from "#cluster/open-store.ts";
-import type { NodeRecord } from "#cluster/records.ts";
-import { judgeUsage } from "#cluster/store-usage.ts";
 import { unlessUsual } from "#cluster/node-policies.ts";
 import type { Config } from "#config/load.ts";
 import { readMachineUuid } from "#state/machine-file.ts";
 import { MEMBER_FILE, readPromises } from "#state/member-file.ts";
-import type { PoolFile } from "#state/pool-file.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
 import { runTasks } from "#broker/task.ts";
 import { checkMachine } from "#broker/cluster/clone-check.ts";
 import { LeaseMirror } from "#broker/cluster/lease-mirror.ts";
 import { linkChecks } from "#broker/cluster/link-checks.ts";
+import { memberReports } from "#broker/cluster/member-reports.ts";
 import { type Membership, createMembership } from "#broker/cluster/membership.ts";
+import { furtherOf, usageOf } from "#broker/cluster/own-holdings.ts";
 import { copyProblems } from "#broker/cluster/problem-copy.ts";
 import { openSelfFence } from "#broker/cluster/self-fence.ts";
 import { type SetupSource, copySetup } from "#broker/cluster/setup-copy.ts";
@@ -119,11 +110,12 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
       }),
     serves: (ip) => isOfPool(pool, ip),
   });
-  const promised = await readPromises(memberFile);
-  let { conflict } = promised;
-  let isRefused = false;
-  const disputed = promised.disputed?.flatMap((block) => parsePrefix(block) ?? []) ?? [];
-  if (conflict !== undefined) health.warn(CONFLICT, `${stopped(disputed)}: ${conflict}`);
+  const { isRefused, ...reports } = memberReports({
+    health,
+    log: telemetry.log,
+    promised: await readPromises(memberFile),
+    conflictChanged: () => membership.touch(),
+  });
   const joined: Membership["joined"] = () => membership.joined();
   const storeLink = new StoreLink(joined);
   const moving = wireMoves(host, { mirror, selfFence, joined, storeLink });
@@ -153,30 +145,7 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
       problems: problems.current(),
     }),
     random: Math.random,
-    conflict(error, blocks = []) {
-      if (error !== undefined && error.message !== conflict)
-        telemetry.log.warn(`${stopped(blocks)}: ${inWords(error)}`);
-      if (error?.message !== conflict) membership.touch();
-      conflict = error?.message;
-      if (error === undefined) health.clear(CONFLICT);
-      else
-        health.warn(
-          CONFLICT,
-          problemOf("cluster-conflict/found", {
-            stopped: stopped(blocks),
-            why: error.message,
-            hint: error.hint,
-          }),
-        );
-    },
-    usageUnknown: ({ message: why, hint }) =>
-      health.warn(SPACE_UNKNOWN, problemOf(SPACE_UNKNOWN, { why, hint })),
-    usage(usage) {
-      health.clear(SPACE_UNKNOWN);
-      const { state, detail, remedy } = judgeUsage(usage);
-      if (state === "ok") health.clear(SPACE);
-      else health.warn(SPACE, problemOf(SPACE, { why: detail, hint: remedy }));
-    },
+    ...reports,
     async replaced({ message }, isSetAside) {
       const isNew = selfFence.facts().lost?.code !== "replaced";
       if (!(await selfFence.lost(message, isSetAside))) return false;
@@ -191,14 +160,6 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
     joined({ epoch }) {
       telemetry.log.info({ node, epoch }, "registered in the cluster");
       for (const task of moving.tasks) task.touch();
-    },
-    trouble(error) {
-      isRefused = error !== undefined && isRefusal(error);
-      if (error === undefined) return health.clear(ABOUT);
-      const text = `${NO_MEMBER}: ${inWords(error)}`;
-      const refusal = { why: `${NO_MEMBER}: ${error.message}`, hint: error.hint };
-      health.warn(ABOUT, isRefused ? problemOf("cluster/refused", refusal) : text);
-      telemetry.log.warn(text);
     },
   });
   services.onCommit((changes) => {
@@ -221,7 +182,7 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
         store: shownAddress(address),
         member: "epoch" in standing,
         ...standing,
-        ...((isRefused || health.isReplaced) && { refused: true }),
+        ...((isRefused() || health.isReplaced) && { refused: true }),
         ...(closed === undefined ? {} : { closed }),
         lag: Math.round(mirror.lag / SECOND),
         unsynced: mirror.unsynced,
@@ -229,22 +190,6 @@ export async function joinCluster(host: ClusterNode, address: string): Promise<C
     },
   };
 }
-
-/** As `status` counts on the node, but for offers. */
-const usageOf = (ledger: Ledger, pool: Pool): Pick<NodeRecord, "size" | "used" | "available"> => ({
-  size: Number(pool.sets.reduce((sum, set) => sum + poolSize(set), 0n)),
-  used:
-    ledger.count(pool.name, "leased") + countCooling(ledger, pool) + countQuarantined(ledger, pool),
-  available: Number(availableIn(ledger, pool)),
-});
-
-/** An address that is leaving stays listed for a moment after the pool has let it go. */
-const furtherOf = (file: PoolFile, pool: Pool): readonly Prefix[] => [
-  ...furtherPrefixes(holdingsOf(file), isInService),
-  ...hostedAddresses(holdingsOf(file))
-    .filter((ip) => isOfPool(pool, ip))
-    .map(singlePrefix),
-];
 
 /** Undefined where the metadata server does not answer. */
 async function ownInstance(platform: string): Promise<string | undefined> {
@@ -254,10 +199,3 @@ async function ownInstance(platform: string): Promise<string | undefined> {
 
 /** Mostly for the start of the cloud worker on a busy machine. The worker gives up on a silent metadata server within seconds. */
 const METADATA_LIMIT = 45 * SECOND;
-const stopped = (blocks: readonly Prefix[]): string =>
-  `this node allocates no new addresses${blocks.length === 0 ? "" : ` from ${blocks.map(formatPrefix).join(", ")}`}`;
-const CONFLICT = "cluster-conflict";
-const SPACE = "store-space";
-const SPACE_UNKNOWN = "store-usage-unknown";
-const ABOUT = "cluster";
-const NO_MEMBER = "not a member of the cluster";

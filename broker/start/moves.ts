@@ -3,21 +3,20 @@
 import { join } from "node:path";
 import type { Ip, Mac } from "#core/address/address.ts";
 import { inWords } from "#core/errors.ts";
-import type { Change } from "#core/ledger/record.ts";
 import { isCloud } from "#core/platforms.ts";
 import type { Elsewhere } from "#core/ports.ts";
 import { isOfPool } from "#core/space/pool.ts";
 import { openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
 import { RECENT_VMS_FILE, SEEN_MOVES_FILE } from "#state/member-file.ts";
 import type { Keeper } from "#broker/keeper.ts";
-import { keepClusterNames } from "#broker/moves/cluster-names.ts";
+import { isOfReservation, keepClusterNames } from "#broker/moves/cluster-names.ts";
 import { type ClusterReservations, whyImmovable } from "#broker/moves/cluster-reservations.ts";
 import { listDepartures } from "#broker/moves/departures.ts";
 import { addressFetcher } from "#broker/moves/fetch-address.ts";
 import { keepFetchFailures } from "#broker/moves/fetch-failures.ts";
 import { splitFloating } from "#broker/moves/floating-vms.ts";
 import { createFollower } from "#broker/moves/follow-guests.ts";
-import { departuresFor, localFacts, wakeByName } from "#broker/moves/follower-facts.ts";
+import { departuresFor, localFacts, noteVms } from "#broker/moves/follower-facts.ts";
 import type { Moves } from "#broker/moves/moves.ts";
 import { watchRollback } from "#broker/moves/notice-rollback.ts";
 import { watchStrandedVms } from "#broker/moves/stranded-vms.ts";
@@ -127,15 +126,7 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
       telemetry.log.warn(`${failures.note(vm, ip, why).what}: ${why}`);
     },
   });
-  if (immovable === undefined) {
-    for (const { mac } of ledger.leases()) if (mac !== undefined) departures.note(mac);
-    ports.watch((mac, frame) => {
-      departures.note(mac);
-      if (frame?.source !== undefined) stranded.note(mac, frame.source);
-      // A paused VM keeps its port, and must not fetch its address back.
-      if (frame !== undefined && awaitsNames()) wakeByName(here, follower, mac);
-    });
-  }
+  if (immovable === undefined) noteVms(here, { departures, stranded, follower, awaitsNames });
   if (config.follow) {
     ports.watch((mac) => follower.note(mac));
     storeLink.follow(departuresFor(here, follower));
@@ -160,8 +151,3 @@ export function wireMoves(host: MovingNode, parts: Parts): Moving {
     },
   };
 }
-
-const isOfReservation = (change: Change): boolean =>
-  change.op === "put"
-    ? change.record.kind === "reservation"
-    : change.key.startsWith("cursor reserved:");

@@ -10,9 +10,7 @@ import type { Ledger } from "#core/ledger/ledger.ts";
 import type { Change } from "#core/ledger/record.ts";
 import { isCloud } from "#core/platforms.ts";
 import type { Clock, LinkWitness } from "#core/ports.ts";
-import { isOfPool } from "#core/space/pool.ts";
 import { MINUTE } from "#core/time.ts";
-import { problemOf } from "#core/problems/table.ts";
 import { machineOf } from "#cluster/machine-record.ts";
 import { singleOn } from "#cluster/moves/cloud-part.ts";
 import { openCloudHands } from "#cluster/reclaim/cloud-hands.ts";
@@ -29,6 +27,7 @@ import type { Joined } from "#broker/cluster/joined.ts";
 import type { LeaseMirror } from "#broker/cluster/lease-mirror.ts";
 import type { MovePolicies } from "#broker/moves/move-policy.ts";
 import type { MovePorts } from "#broker/moves/move-ports.ts";
+import { moveReports } from "#broker/moves/move-reports.ts";
 import { type Moves, createMoves } from "#broker/moves/moves.ts";
 import type { RollbackWatch } from "#broker/moves/notice-rollback.ts";
 import { ownInCloud } from "#broker/moves/own-in-cloud.ts";
@@ -37,10 +36,7 @@ import type { PeerFeedOptions } from "#broker/cluster/peer-feed.ts";
 import type { SelfFence } from "#broker/cluster/self-fence.ts";
 import type { StoreLink } from "#broker/cluster/store-link.ts";
 
-const [MOVED, LATE, MISSING] = ["moved-addresses", "moves", "missing-addresses"] as const;
-const [HOMELESS, CONTESTED] = ["homeless-addresses", "contested-addresses"] as const;
-const WAITING = "restored-store";
-const MAX_REPORTS = 8;
+const MOVED = "moved-addresses";
 /** The cloud changes an interface within a minute. */
 const DETACH_LIMIT = 2 * MINUTE;
 
@@ -74,8 +70,17 @@ export interface Parts {
   readonly storeLink: StoreLink;
 }
 
+const reportsOf = ({ config, recorded, pool, health, peers }: MovingNode) =>
+  moveReports({
+    node: recorded.nodeName,
+    pool,
+    health,
+    isRouted: peers !== undefined,
+    isAnnounced: config.bgp || isCloud(recorded.platform),
+  });
+
 export function returnsOf(host: MovingNode, { joined }: Parts, fetch: FetchAddress): Returns {
-  const { config, health, telemetry } = host;
+  const { telemetry } = host;
   const { nodeName: node } = host.recorded;
   const inCloud = isCloud(host.recorded.platform);
   const cloud = {
@@ -105,11 +110,7 @@ export function returnsOf(host: MovingNode, { joined }: Parts, fetch: FetchAddre
         : telemetry.record({ event: "address.left", ip, to: home }),
     undetached: (ips, error) =>
       telemetry.log.warn(`the unused ${ips.join(" ")} stays on this machine: ${inWords(error)}`),
-    homeless: (ips) =>
-      health.warn(
-        HOMELESS,
-        ips.length === 0 || config.bgp || inCloud ? [] : [problemOf(HOMELESS, { ips, node })],
-      ),
+    homeless: reportsOf(host).homeless,
   });
 }
 
@@ -124,6 +125,7 @@ export function ownMoves(
 ): Moves {
   const { recorded, pool, peers, health } = host;
   const { nodeName: node } = recorded;
+  const reports = reportsOf(host);
   return createMoves({
     node,
     pool,
@@ -133,8 +135,7 @@ export function ownMoves(
     site: host.site,
     policies: host.policies,
     rollback,
-    waiting: (ips, [other]) =>
-      health.warn(WAITING, other === undefined ? [] : [problemOf(WAITING, { ips, other })]),
+    waiting: reports.waiting,
     incomplete: (ip, parts) =>
       host.telemetry.log.warn(`the VM of ${ip} has arrived without ${parts.join("; ")}`),
     leasing: host.services.leasing,
@@ -162,26 +163,11 @@ export function ownMoves(
     },
     routing: peers && { addresses: peers.addresses, bgp: host.config.bgp },
     compared: () => parts.selfFence.restored(false),
-    missing(missing) {
-      health.warn(MISSING, () => {
-        const [ip, ...more] =
-          peers === undefined ? [] : missing.filter((one) => !isOfPool(pool, one));
-        const ips = `${ip}${more.length > 0 ? ` and ${more.length} more` : ""}`;
-        return ip && problemOf(MISSING, { ips, ip, node });
-      });
-    },
+    missing: reports.missing,
     contested(moves) {
-      const reports = moves.flatMap(({ ip, move: { repair, from, to } }) => {
-        const other = from.node === node ? to.node : from.node;
-        return repair === "conflict" ? { ...problemOf(CONTESTED, { ip, other }), ip } : [];
-      });
-      health.warn(CONTESTED, reports.slice(0, MAX_REPORTS));
+      reports.contested(moves);
       return parts.selfFence.contest(moves.map(({ ip }) => singlePrefix(ip)));
     },
-    late(ips) {
-      const [ip] = ips;
-      if (ip === undefined) health.clear(LATE);
-      else health.warn(LATE, problemOf(LATE, { ips, ip, node }));
-    },
+    late: reports.late,
   });
 }

@@ -3,8 +3,9 @@
 import type { Ip } from "#core/address/address.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
 import { pagesOf } from "#cluster/read-all.ts";
-import { readAddress } from "#cluster/records.ts";
-import { readOrphans } from "./orphans.ts";
+import { type AddressRecord, readAddress, valueIn } from "#cluster/records.ts";
+import type { Move } from "./move-record.ts";
+import { type Orphan, readOrphans } from "./orphans.ts";
 import { readMoves } from "./read-moves.ts";
 import { readReserved, reservedKey } from "./reserved-names.ts";
 import { findReserved } from "./stored-reservations.ts";
@@ -15,45 +16,82 @@ export interface HeldAddress {
   readonly node?: string;
 }
 
+type Located = Required<HeldAddress>;
+
+/** Where the store has the name. */
+interface Mentions {
+  readonly reservations: readonly (Located & { readonly outsidePool?: boolean | undefined })[];
+  /** Leases, and the addresses of a dead node's VMs. */
+  readonly held: readonly Located[];
+  /** The cluster's reservation. */
+  readonly reserved: Ip | undefined;
+  readonly moving: readonly Ip[];
+}
+
 /** `name`: a VM's MAC, name or ID, or a name for which addresses are kept. */
 export async function findAddresses(
   central: CentralStore,
   name: string,
 ): Promise<readonly HeldAddress[]> {
   const { store, keys } = central;
-  const found = new Map<Ip, HeldAddress>();
   const reservations = await findReserved(central, name);
+  const held = await findLeases(central, name);
+  for (const [ip, orphan] of await readOrphans(central))
+    if (namesOfOrphan(orphan).includes(name)) held.push({ ip, node: orphan.from.node });
+  const [entry] = await store.get([reservedKey(keys, name)]);
+  const reserved = readReserved(entry?.value ?? "")?.ip;
+  const moves = (await readMoves(central)).filter(({ move }) => namesOfMove(move).includes(name));
+  return addressesIn({ reservations, held, reserved, moving: moves.map(({ ip }) => ip) });
+}
+
+function addressesIn({ reservations, held, reserved, moving }: Mentions): readonly HeldAddress[] {
   // A node refuses to release a static host. That address comes first, so that no other address of the VM has moved by then.
-  for (const { ip, node, outsidePool } of reservations)
-    if (outsidePool) found.set(ip, { ip, node });
-  // A pod's is followed by its network and interface.
-  const isKept = (sticky = ""): boolean => sticky.split(" ")[0] === name;
-  for await (const { entries } of pagesOf(store, keys.pool()))
-    for (const { key, value } of entries) {
-      // Most are others', and are not parsed.
-      if (!value.includes(JSON.stringify(name).slice(1, -1))) continue;
-      const [ip, read] = [keys.addressIn(key), readAddress(value)];
-      if (ip === undefined || "fault" in read) continue;
-      const { node, state, sticky, mac, cocoon, attached } = read.value;
-      const names = [mac, read.value.name, cocoon?.id, attached?.containerId];
-      if (isKept(sticky) || (state === "leased" && names.includes(name)))
-        found.set(ip, { ip, node });
-    }
-  for (const [ip, { name: own, lease, vm, from }] of await readOrphans(central)) {
-    const { mac, vmID, attached } = lease ?? {};
-    if ([own, mac, vmID, attached?.containerId, vm?.reservation?.name].includes(name))
-      found.set(ip, { ip, node: from.node });
-  }
+  const hosts = reservations.filter(({ outsidePool }) => outsidePool);
+  const found = new Map<Ip, HeldAddress>();
+  for (const { ip, node } of [...hosts, ...held]) found.set(ip, { ip, node });
   for (const { ip, node } of reservations) if (!found.has(ip)) found.set(ip, { ip, node });
-  const reserved = readReserved((await store.get([reservedKey(keys, name)]))[0]?.value ?? "");
-  // The VM may have got an ordinary address on a node to which its own could not be fetched.
-  const home = reserved && found.get(reserved.ip)?.node;
-  for (const { ip, node } of found.values()) if (reserved && node !== home) found.delete(ip);
-  if (reserved !== undefined && !found.has(reserved.ip))
-    found.set(reserved.ip, { ip: reserved.ip });
-  for (const { ip, move } of await readMoves(central)) {
-    const { mac, sticky, vmID, attached } = move.lease ?? {};
-    if (isKept(sticky) || [mac, vmID, attached?.containerId].includes(name)) found.set(ip, { ip });
+  if (reserved !== undefined) {
+    // The VM may have got an ordinary address on a node to which its own could not be fetched.
+    const home = found.get(reserved) ?? { ip: reserved };
+    for (const { ip, node } of found.values()) if (node !== home.node) found.delete(ip);
+    found.set(reserved, home);
   }
+  for (const ip of moving) found.set(ip, { ip });
   return [...found.values()];
 }
+
+async function findLeases({ store, keys }: CentralStore, name: string): Promise<Located[]> {
+  const found: Located[] = [];
+  for await (const { entries } of pagesOf(store, keys.pool()))
+    for (const entry of entries) {
+      // Most are others', and are not parsed.
+      if (!entry.value.includes(JSON.stringify(name).slice(1, -1))) continue;
+      const [ip, copy] = [keys.addressIn(entry.key), valueIn(entry, readAddress)];
+      if (ip && copy && namesOfCopy(copy).includes(name)) found.push({ ip, node: copy.node });
+    }
+  return found;
+}
+
+type Names = readonly (string | undefined)[];
+
+/** A pod's sticky name is followed by its network and interface. */
+const keptFor = (sticky = ""): string | undefined => sticky.split(" ")[0];
+
+const namesOfCopy = ({ state, sticky, mac, name, cocoon, attached }: AddressRecord): Names => [
+  keptFor(sticky),
+  ...(state === "leased" ? [mac, name, cocoon?.id, attached?.containerId] : []),
+];
+
+const namesOfLease = (lease: Move["lease"]): Names => [
+  lease?.mac,
+  lease?.vmID,
+  lease?.attached?.containerId,
+];
+
+const namesOfOrphan = ({ name, lease, vm }: Orphan): Names => [
+  name,
+  ...namesOfLease(lease),
+  vm?.reservation?.name,
+];
+
+const namesOfMove = ({ lease }: Move): Names => [keptFor(lease?.sticky), ...namesOfLease(lease)];

@@ -12,7 +12,7 @@ import {
 import { STICKY_TIME } from "#core/limits.ts";
 import { policyPart } from "#core/policy/policy.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
-import { parseBlock } from "#cluster/keys.ts";
+import { type Keys, parseBlock } from "#cluster/keys.ts";
 import { type NodePolicies, policiesOf } from "#cluster/node-policies.ts";
 import { FORGOTTEN } from "#cluster/read-nodes.ts";
 import { readSaga } from "#cluster/reclaim/saga-record.ts";
@@ -53,69 +53,93 @@ export interface SeenAddress extends MoveView {
   readonly conditions: readonly Condition[];
 }
 
+/** What the keys of an address say, before its nodes are read. */
+interface AddressKeys extends Pick<SeenAddress, "move" | "revision" | "lease" | "orphan" | "conditions"> {
+  readonly settings: ClusterConfig | undefined;
+  /** Of the smallest block around it. Without a block: the dead node whose VM had it. */
+  readonly holder: Member | undefined;
+  readonly hasBlock: boolean;
+  /** The block in which it lies when it is at home, and that block's node. */
+  readonly subnet: Prefix;
+  readonly subnetOwner: Member | undefined;
+}
+
+type PartyOf = (member: { readonly node: string; readonly epoch?: number }) => SeenParty | undefined;
+
 /** Throws `store-refused` where something that matters makes no sense. */
 export async function seeAddress(
   { store, keys }: CentralStore,
   ip: Ip,
   target: string,
 ): Promise<SeenAddress> {
-  const is = (entry: Entry | undefined): Condition["is"] => entry?.revision ?? "absent";
-  const around = keys.around(ip);
-  const [config, moving, pool, left, ...blocks] = await store.get([
-    keys.config,
-    keys.moves(ip),
-    keys.pool(ip),
-    keys.orphans(ip),
-    ...around,
-  ]);
+  const asked = [keys.config, keys.moves(ip), keys.pool(ip), keys.orphans(ip), ...keys.around(ip)];
+  const address = addressIn(keys, ip, await store.get(asked));
+  const { holder, subnetOwner, move, settings } = address;
+  const known = [holder, subnetOwner, move?.from, move?.to];
+  const names = [target, ...known.flatMap((one) => one?.node ?? [])];
+  const found = await store.get(
+    names.flatMap((name) => [keys.nodes(name), keys.sessions(name), keys.reclaim(name)]),
+  );
+  return viewOf(address, target, ({ node, epoch }) => {
+    const at = names.indexOf(node) * 3;
+    return partyIn(found.slice(at, at + 3), node, epoch, settings);
+  });
+}
+
+function addressIn(
+  keys: Keys,
+  ip: Ip,
+  [config, moving, pool, left, ...blocks]: readonly (Entry | undefined)[],
+): AddressKeys {
   const settings = understood(keys, config, readClusterConfig);
   const place = blocks.findLastIndex((entry) => entry !== undefined);
   const kept = readOrphan(left?.value);
   const orphan = kept && !isExpired(kept) ? kept : undefined;
   const holder = understood(keys, blocks[place], readBlock) ?? orphan?.from;
   const noted = understood(keys, moving, readMove);
-  const owner = noted && ownerOf(noted);
-  // Its node was forgotten on the way: the address is whose block it lies in now, and that one was asked nothing yet.
-  const isOff = owner === undefined || holder === undefined || !isSame(owner, holder);
-  const move = isOff ? undefined : noted;
-
   const outer = blocks.slice(0, -1).findLast((entry) => entry !== undefined);
-  const landlord = valueIn(outer, readBlock);
-  const known = [holder, landlord, move?.from, move?.to];
-  const names = [target, ...known.flatMap((one) => one?.node ?? [])];
-  const found = await store.get(
-    names.flatMap((name) => [keys.nodes(name), keys.sessions(name), keys.reclaim(name)]),
-  );
-  const partyOf = (node: string, epoch?: number): SeenParty | undefined => {
-    const at = names.indexOf(node) * 3;
-    return partyIn(found.slice(at, at + 3), node, epoch, settings);
+  const subnet = outer && parseBlock(outer.key.slice(keys.blocks().length));
+  return {
+    settings,
+    holder,
+    hasBlock: place >= 0,
+    subnet: subnet ?? prefixOf(ip, settings?.prefixLength ?? 24),
+    subnetOwner: valueIn(outer, readBlock),
+    orphan,
+    // If its node was forgotten on the way, the address belongs to the block around it, whose node was not asked yet.
+    move: noted && holder && isSame(ownerOf(noted), holder) ? noted : undefined,
+    revision: moving?.revision,
+    lease: leaseIn(pool),
+    conditions: [
+      unchanged(keys.moves(ip), moving),
+      // Without a block, a node may take one of any size around the address.
+      ...keys.around(ip).flatMap((key, at) => (place < 0 || at === place ? unchanged(key, blocks[at]) : [])),
+    ],
   };
-  const memberOf = ({ node, epoch }: Member) => partyOf(node, epoch);
-  const to = partyOf(target);
-  const aim = move && memberOf(move.to);
-  const subnet =
-    parseBlock(outer?.key.slice(keys.blocks().length) ?? "") ??
-    prefixOf(ip, settings?.prefixLength ?? 24);
-  const party = holder && memberOf(holder);
+}
+
+const unchanged = (key: string, entry: Entry | undefined): Condition => ({
+  key,
+  is: entry?.revision ?? "absent",
+});
+
+function viewOf(address: AddressKeys, target: string, partyOf: PartyOf): SeenAddress {
+  const { holder, hasBlock, subnet, subnetOwner, orphan, move, revision, lease, conditions } = address;
+  const party = holder && partyOf(holder);
   // Only a forgotten node leaves an address without a block. Its name may be another machine's by now.
-  const from = party && place < 0 ? { ...party, isOver: true } : party;
+  const from = party && !hasBlock ? { ...party, isOver: true } : party;
+  const aim = move && partyOf(move.to);
   return {
     from,
     // The node may have come back before it was forgotten.
     orphan: orphan && from && (from.isOver || !isSame(from, orphan.from)) ? orphan : undefined,
-    to,
+    to: partyOf({ node: target }),
     underWay: move && aim && { step: move.step, from: move.from, to: aim },
     move,
-    revision: moving?.revision,
-    lease: leaseIn(pool),
-    home: move?.home ?? homeIn(subnet, landlord && memberOf(landlord)?.gateway),
-    conditions: [
-      { key: keys.moves(ip), is: is(moving) },
-      // Without a block, a node may take one of any size around the address.
-      ...around.flatMap((key, at) =>
-        place < 0 || at === place ? { key, is: is(blocks[at]) } : [],
-      ),
-    ],
+    revision,
+    lease,
+    home: move?.home ?? homeIn(subnet, subnetOwner && partyOf(subnetOwner)?.gateway),
+    conditions,
   };
 }
 

@@ -3,7 +3,8 @@
 import { expect, test } from "vitest";
 import { containsPrefix, formatPrefix, parsePrefix, singlePrefix } from "#core/address/prefix.ts";
 import { ipv4FromUint } from "#core/address/address.ts";
-import { fateOf, rollCall } from "#core/moves/restore.ts";
+import { settleDifference } from "#core/moves/difference.ts";
+import { fateOf, isAnswered, rollCall, unexplainedOwners } from "#core/moves/restore.ts";
 import { checkText, lostInCheck } from "#cluster/roll-call.ts";
 import { MAX_VALUE } from "#cluster/store.ts";
 
@@ -49,4 +50,39 @@ test("a check that is too long for the store covers every lost address with larg
   const read = lostInCheck({ key: "", value, revision: 1n })!;
   for (const { prefix } of lost.filter((_, at) => at % 50 === 0))
     expect(read.some((block) => containsPrefix(block.prefix, prefix))).toBe(true);
+});
+
+test.for([
+  ["all have answered", { one: false, two: false }, 0, true],
+  ["one may still be reconnecting", { one: false }, 19_999, false],
+  ["one has had the time to reconnect", { one: false }, 20_000, true],
+  ["a steady node has answered, and one may be busy", { one: true }, 2_999, false],
+  ["a steady node has answered, and one has crashed", { one: true }, 3_000, true],
+] as const)("two running nodes are asked: %s", ([, steady, waited, expected]) => {
+  const answers = Object.entries(steady).map(
+    ([node, isSteady]) => [node, { isSteady, missing: [] }] as const,
+  );
+  expect(isAnswered(["one", "two"], new Map(answers), waited)).toBe(expected);
+});
+
+test("a missing block marks a restore once, and only if its owner does not answer", () => {
+  const answers = new Map([["one", { isSteady: true, missing: [late] }]]);
+  expect(unexplainedOwners(answers, [])).toEqual(["late"]);
+  expect(unexplainedOwners(answers, [late])).toEqual([]);
+  answers.set("late", { isSteady: false, missing: [] });
+  expect(unexplainedOwners(answers, [])).toEqual([]);
+});
+
+const other = { node: "other", isOver: false };
+
+test.for([
+  ["the cloud shows it here", true, undefined, false, "record"],
+  ["the cloud does not", false, undefined, false, "drop"],
+  ["the store names a forgotten node", false, { ...other, isOver: true }, false, "record"],
+  ["the store names this node's earlier epoch", false, { ...other, node: "own" }, false, "record"],
+  ["its VM runs here", true, other, true, "take"],
+  ["nothing shows that it is here", false, other, false, "ask"],
+  ["nothing shows that, and it is moving", false, other, true, "drop"],
+] as const)("the store lacks an address of the pool, and %s", ([, isWitnessed, named, isMoving, expected]) => {
+  expect(settleDifference({ node: "own", isWitnessed, named, canAsk: true, isMoving })).toBe(expected);
 });
