@@ -174,7 +174,7 @@ const FAULTS = {
     on: isUp,
     act(subject) {
       subject.machine.powerOff();
-      return restoreUnnoticed(subject.world, () => giveAway(subject));
+      return restoreUnnoticed(subject.world, subject.amount * 10_000, () => giveAway(subject));
     },
   },
 } satisfies Record<string, Row>;
@@ -200,7 +200,7 @@ const DAMAGE = {
     on: isUp,
     act({ world, machine }) {
       machine.powerOff();
-      return restoreUnnoticed(world, () => reuseName(world, machine));
+      return restoreUnnoticed(world, 0, () => reuseName(world, machine));
     },
   },
 } satisfies Record<string, Row>;
@@ -228,25 +228,26 @@ async function addNode({ world, machine, amount }: Subject, named?: Prefix): Pro
   return true;
 }
 
-/** Several requests for what a restored store may wrongly list as free. Machines that are off may boot first. */
+/** Several requests for what a restored store may wrongly list as free. A machine that was off knows least, and may boot first. */
 async function giveAway({ world, machine: off, vm, amount }: Subject): Promise<void> {
   const { random } = time;
-  for (const machine of world.nodes())
-    if (machine !== off && !machine.isOn && random.chance(0.5)) {
-      machine.powerOn();
-      machine.startBroker();
-    }
+  const booted = world.nodes().filter((one) => one !== off && !one.isOn && amount >= 0.3);
+  for (const machine of booted) {
+    machine.powerOn();
+    machine.startBroker();
+  }
   await sleep(amount * 2_000);
   const running = world.nodes().filter(({ isOn }) => isOn);
+  const targets = booted.length > 0 ? booted : running;
   for (const machine of running) {
     if (random.chance(0.3)) addBlock(world, machine);
     for (const ip of machine.pool()?.away ?? []) void move(world, ip, machine.name, Infinity);
   }
   for (const ip of ADDRESSES)
     if (world.store.get(keys.orphans(ip)) && running.length > 0 && random.chance(0.5))
-      void move(world, ip, random.pick(running).name, Infinity);
+      void move(world, ip, random.pick(targets).name, Infinity);
   for (const stopped of world.vms.filter(({ host }) => host === undefined))
-    if (running.length > 0) stopped.runOn(random.pick(running));
+    if (running.length > 0) stopped.runOn(random.pick(targets));
   const machine = world.machines.find((one) => !isNode(one, world));
   const looksFree = servedBlocks(off.holdings()!)
     .map(({ subnet }) => subnet)

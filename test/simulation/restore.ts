@@ -78,10 +78,10 @@ export async function restoreStore(world: World, { pauses }: { pauses: boolean }
 }
 
 /**
- * Nobody waits: `next` happens at once, while the running nodes take up to `RECONNECTED` to find the store again. A node counts as
+ * Nobody waits: `next` happens at once, while the running nodes take from `soonest` to `RECONNECTED` to find the store again. A node counts as
  * a witness if the backup shows it as running, and no other fault keeps it from answering.
  */
-export async function restoreUnnoticed(world: World, next: () => Promise<unknown>) {
+export async function restoreUnnoticed(world: World, soonest: number, next: () => Promise<unknown>) {
   const { store, backup } = world;
   if (backup === undefined || store.isDown) return false;
   const members = world.nodes().filter((node) => node.broker?.member.joined() !== undefined);
@@ -96,7 +96,8 @@ export async function restoreUnnoticed(world: World, next: () => Promise<unknown
     return !isWitnessed && !world.undetectable.has(ip);
   });
   for (const { ip } of unwitnessed) world.undetectable.add(ip);
-  for (const { path } of members) path.reconnectsAt = time.now + time.random.below(RECONNECTED);
+  for (const { path } of members)
+    path.reconnectsAt = time.now + soonest + time.random.below(RECONNECTED - soonest);
   await Promise.all([next(), sleep(SETTLED)]);
   for (const { ip, witnesses } of unwitnessed) {
     const owner = witnesses[0]!;

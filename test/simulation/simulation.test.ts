@@ -7,9 +7,11 @@ import { expect, test } from "vitest";
 import { temporaryFolder } from "#test/kit/temporary-folder.ts";
 import { bundleSimulation } from "./bundle.ts";
 import type { Kind } from "./operations.ts";
-import { forgetfulNodes } from "./planted.ts";
+import { forgetfulNodes, nobodyIsAsked } from "./planted.ts";
 
 const program = await bundleSimulation("test");
+
+const unasked = bundleSimulation("test-unasked", nobodyIsAsked.edits);
 
 const simulate = (path: string, ...options: string[]): Promise<string> =>
   promisify(execFile)(process.execPath, [path, ...options]).then(
@@ -18,13 +20,13 @@ const simulate = (path: string, ...options: string[]): Promise<string> =>
   );
 
 /** Each step names its machine from 1. An amount below a half chooses a pause of reclaim. */
-async function replay(path: string, steps: (readonly [Kind, number, number?])[]) {
+async function replay(path: string, steps: (readonly [Kind, number, number?])[], ...options: string[]) {
   await using folder = await temporaryFolder();
   const operations = steps.map(([kind, machine, amount = 0.9]) => {
     return { kind, machine: machine - 1, vm: 0, amount, wait: 5_000 };
   });
   await writeFile(`${folder.path}/plan.json`, JSON.stringify({ seed: 1, operations }));
-  return await simulate(path, "--plan", `${folder.path}/plan.json`);
+  return await simulate(path, "--plan", `${folder.path}/plan.json`, ...options);
 }
 
 test("random faults give no address twice, and a seed repeats its run", async () => {
@@ -82,6 +84,43 @@ test("a check that the backup contains does not count for a later restore", asyn
 test("without the nodes' memory that subnet is given twice, and the plan shrinks", async () => {
   const planted = await bundleSimulation("test-planted", forgetfulNodes.edits);
   const output = await replay(planted, lateNode(0));
-  expect(output).toMatch(/^failed .* is in the pools of node-4 and node-5/);
+  expect(output).toMatch(/^failed .* is in the pools of node-\d and node-5/);
   expect(output).not.toContain("broker is restarted");
+});
+
+const UNNOTICED = "store is restored unnoticed while a node is off";
+
+const UNNOTICED_LOSSES = {
+  "a late node's subnet": [
+    ["node is added", 4],
+    [UNNOTICED, 4],
+  ],
+  "an added block": [
+    ["block is added", 3],
+    [UNNOTICED, 3],
+  ],
+  "a dead node's address": [
+    ["node is added", 4],
+    ["power fails", 4],
+    ["host dies and is forgotten", 2, 0],
+    ["VM starts", 3],
+    [UNNOTICED, 3],
+  ],
+} satisfies Record<string, Parameters<typeof replay>[1]>;
+
+test.for(Object.entries(UNNOTICED_LOSSES))(
+  "before any node has reconnected, %s is not given again",
+  async ([, steps]) => {
+    expect(await replay(program, steps)).toMatch(/^passed/m);
+    const output = await replay(await unasked, steps, "--shrink", "0");
+    expect(output).toMatch(/^failed .* is (leased on|in the pools of)/);
+  },
+);
+
+test("a new machine does not get the name of a node that the backup lacks", async () => {
+  const output = await replay(program, [
+    ["node is added", 4],
+    ["lost name is used again", 4],
+  ]);
+  expect(output).toMatch(/^ +1 {2}name is refused[^]*^passed/m);
 });
