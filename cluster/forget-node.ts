@@ -75,7 +75,9 @@ export async function planForgetting(
 ): Promise<Leaving> {
   const { store, keys } = central;
   const [[entry, session, begun, buried, answer], all, moves] = await Promise.all([
-    store.get([keys.nodes, keys.sessions, keys.reclaim, keys.ended, keys.answer].map((key) => key(node))),
+    store.get(
+      [keys.nodes, keys.sessions, keys.reclaim, keys.ended, keys.answer].map((key) => key(node)),
+    ),
     readBlocks(store, keys),
     readMoves(central),
   ]);

@@ -141,7 +141,10 @@ export function createLoops(
       interest: () => ({ keys: reconciler.watched(keys), prefixes: [keys.disputes(options.node)] }),
       changed: reconcileSoon,
     },
-    { interest: () => ({ keys: [keys.rollback, keys.question], prefixes: [keys.moves()] }), changed: moveSoon },
+    {
+      interest: () => ({ keys: [keys.rollback, keys.question], prefixes: [keys.moves()] }),
+      changed: moveSoon,
+    },
     {
       interest() {
         const { subnet, further } = reconciler.holdings();

@@ -12,7 +12,10 @@ import type { PoolFile } from "#state/pool-file.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
 
 /** As `status` counts on the node, but for offers. */
-export const usageOf = (ledger: Ledger, pool: Pool): Pick<NodeRecord, "size" | "used" | "available"> => ({
+export const usageOf = (
+  ledger: Ledger,
+  pool: Pool,
+): Pick<NodeRecord, "size" | "used" | "available"> => ({
   size: Number(pool.sets.reduce((sum, set) => sum + poolSize(set), 0n)),
   used:
     ledger.count(pool.name, "leased") + countCooling(ledger, pool) + countQuarantined(ledger, pool),
@@ -26,4 +29,3 @@ export const furtherOf = (file: PoolFile, pool: Pool): readonly Prefix[] => [
     .filter((ip) => isOfPool(pool, ip))
     .map(singlePrefix),
 ];
-

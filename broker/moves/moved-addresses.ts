@@ -111,7 +111,11 @@ async function readDifferences(central: CentralStore, member: NamedMember, holdi
 }
 
 /** The move that carries the question to the node that the store names. */
-function repairOf(settlement: Settlement, seen: SeenAddress, mac: Mac | undefined): Move | undefined {
+function repairOf(
+  settlement: Settlement,
+  seen: SeenAddress,
+  mac: Mac | undefined,
+): Move | undefined {
   const { from, to } = seen;
   if ((settlement !== "take" && settlement !== "ask") || !from || !to) return undefined;
   const lease = settlement === "take" && mac ? { mac, until: new Date().toISOString() } : undefined;

@@ -100,7 +100,10 @@ export function createMoves(options: MovesOptions): Moves {
 
     const waits = await advanceAll(actingAs(batched(central), member), ready);
     // What the comparison dropped leaves the store copy in a moment.
-    const due = dueAfter(waits, { soon: hasCompared || unasked.length > 0, later: waiting.ips.length > 0 });
+    const due = dueAfter(waits, {
+      soon: hasCompared || unasked.length > 0,
+      later: waiting.ips.length > 0,
+    });
     if (waits.has("set-up")) return awaitSetUp(waits.get("set-up") ?? [], due);
     if (check.hasMissing) await check.findMissing(central);
     return due ?? (check.hasMissing ? SILENT : coming.length > 0 ? MINUTE : undefined);

@@ -12,7 +12,13 @@ import { lastStep, lastStepSchema } from "#cluster/moves/rollback.ts";
 import { readAs, readNode, readTombstone, valueIn } from "#cluster/records.ts";
 import { readBlocks } from "#cluster/registration.ts";
 import { checkText, lostInCheck, markerText, nodesInMarker } from "#cluster/roll-call.ts";
-import { type Condition, type Entry, type KeyChange, MAX_OPERATIONS, MAX_PAGE } from "#cluster/store.ts";
+import {
+  type Condition,
+  type Entry,
+  type KeyChange,
+  MAX_OPERATIONS,
+  MAX_PAGE,
+} from "#cluster/store.ts";
 import { answerText, answerTo } from "#cluster/witnesses.ts";
 import type { Joined } from "#broker/cluster/joined.ts";
 import { type Keeper, createKeeper } from "#broker/keeper.ts";
@@ -104,7 +110,8 @@ export function watchRollback({ node, path, noticed, trouble }: RollbackOptions)
       .filter(({ prefix }) => !isSingle(prefix))
       .toSorted((one, other) => Number(other.revision - one.revision))
       .slice(0, MAX_OPERATIONS);
-    const found = newest.length === 0 ? [] : await store.get(newest.map(({ prefix }) => keys.block(prefix)));
+    const found =
+      newest.length === 0 ? [] : await store.get(newest.map(({ prefix }) => keys.block(prefix)));
     if (newest.some(({ revision }, at) => found[at]?.revision !== revision))
       stored = await readBlocks(store, keys);
   }
@@ -142,7 +149,14 @@ export function watchRollback({ node, path, noticed, trouble }: RollbackOptions)
     const isLower = await hasLowerRevision(joined);
     const { by, revision, nodes } = seen;
     const own = keys.rollbackCheck(node);
-    const asked = [keys.lastMove, keys.lastMoveBy(by), keys.rollback, own, keys.question, keys.answer(node)];
+    const asked = [
+      keys.lastMove,
+      keys.lastMoveBy(by),
+      keys.rollback,
+      own,
+      keys.question,
+      keys.answer(node),
+    ];
     const [last, lastSeen, marker, checked, question, ownAnswer] = await store.get(asked);
     if (readIn !== member.fence) [registeredAt, answered] = [performance.now(), undefined];
     const isAsked =
@@ -235,7 +249,9 @@ export function watchRollback({ node, path, noticed, trouble }: RollbackOptions)
 const doubtfulIn = (missing: readonly Missing[], stored: readonly RecordedBlock[]) =>
   missing
     .flatMap(({ block, isDismissed }) => (isDismissed || isSingle(block.prefix) ? [] : block))
-    .filter((block) => !stored.some(({ prefix }) => !isSingle(prefix) && overlaps(prefix, block.prefix)));
+    .filter(
+      (block) => !stored.some(({ prefix }) => !isSingle(prefix) && overlaps(prefix, block.prefix)),
+    );
 
 /** The owner's record, its tombstone and its check. An invalid record counts as one of any epoch. */
 function ownerIn([record, ended, checked]: readonly (Entry | undefined)[], marker?: Entry) {

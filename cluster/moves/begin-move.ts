@@ -52,7 +52,7 @@ export async function beginMove(
   requireSamePolicy(ip, seen, orphan, seen.to);
   if (from.isOver) await requireChecked(central, ip, { nodes: [from.node] });
   // No other node is asked in such a move.
-  if (from.node === to) await refuseWithheld(central, ip);
+  if (from.node === to) await refuseWithheld(central, ip, otherHome(seen));
   if (!hasAsked && restsOnStore(order, seen, from) && (await consultWitnesses(central)))
     return beginMove(central, hands, order, signal, { tries, hasAsked: true });
   if (isCloud(seen.to.platform)) await refuseCollisionOn(central, to);
@@ -83,6 +83,10 @@ export async function beginMove(
 /** Whether no living node will confirm that it has the address. One always does in a VM's migration. */
 const restsOnStore = (order: MoveOrder, { move }: SeenAddress, from: SeenParty): boolean =>
   from.isOver || (!isClaimed(order) && (from.node === order.to || move !== undefined));
+
+/** A cloud knows where the address is. */
+const otherHome = ({ subnetOwner, to }: SeenAddress): string | undefined =>
+  subnetOwner?.node === to?.node || isCloud(to?.platform) ? undefined : subnetOwner?.node;
 
 /** A refused move is over. Its record stays where the command or broker that began it ended before the answer. */
 const withoutRefusal = (seen: SeenAddress): SeenAddress =>

@@ -12,7 +12,13 @@ import { USUAL_POLICIES, carriedPolicy } from "#cluster/node-policies.ts";
 import { readWithin } from "#cluster/read-addresses.ts";
 import { readAll } from "#cluster/read-all.ts";
 import { FORGOTTEN } from "#cluster/read-nodes.ts";
-import { type NodeRecord, readAddress, readClusterConfig, readNode, valueIn } from "#cluster/records.ts";
+import {
+  type NodeRecord,
+  readAddress,
+  readClusterConfig,
+  readNode,
+  valueIn,
+} from "#cluster/records.ts";
 import { readBlocks } from "#cluster/registration.ts";
 import { type Entry, type KeyChange, MAX_OPERATIONS } from "#cluster/store.ts";
 import { inheritedRecords } from "#cluster/takeover/inherited-leases.ts";

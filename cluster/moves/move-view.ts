@@ -47,6 +47,8 @@ export interface SeenAddress extends MoveView {
   readonly revision: Revision | undefined;
   readonly lease: MovedLease | undefined;
   readonly home: Move["home"];
+  /** The node of the block in which it lies when it is at home. */
+  readonly subnetOwner?: Member | undefined;
   /** Its VM ran on a node that is confirmed to be off. */
   readonly orphan?: Orphan | undefined;
   /** That record and block are still as they were read. */
@@ -54,7 +56,10 @@ export interface SeenAddress extends MoveView {
 }
 
 /** What the keys of an address say, before its nodes are read. */
-interface AddressKeys extends Pick<SeenAddress, "move" | "revision" | "lease" | "orphan" | "conditions"> {
+interface AddressKeys extends Pick<
+  SeenAddress,
+  "move" | "revision" | "lease" | "orphan" | "conditions"
+> {
   readonly settings: ClusterConfig | undefined;
   /** Of the smallest block around it. Without a block: the dead node whose VM had it. */
   readonly holder: Member | undefined;
@@ -64,7 +69,10 @@ interface AddressKeys extends Pick<SeenAddress, "move" | "revision" | "lease" | 
   readonly subnetOwner: Member | undefined;
 }
 
-type PartyOf = (member: { readonly node: string; readonly epoch?: number }) => SeenParty | undefined;
+type PartyOf = (member: {
+  readonly node: string;
+  readonly epoch?: number;
+}) => SeenParty | undefined;
 
 /** Throws `store-refused` where something that matters makes no sense. */
 export async function seeAddress(
@@ -113,7 +121,9 @@ function addressIn(
     conditions: [
       unchanged(keys.moves(ip), moving),
       // Without a block, a node may take one of any size around the address.
-      ...keys.around(ip).flatMap((key, at) => (place < 0 || at === place ? unchanged(key, blocks[at]) : [])),
+      ...keys
+        .around(ip)
+        .flatMap((key, at) => (place < 0 || at === place ? unchanged(key, blocks[at]) : [])),
     ],
   };
 }
@@ -124,7 +134,8 @@ const unchanged = (key: string, entry: Entry | undefined): Condition => ({
 });
 
 function viewOf(address: AddressKeys, target: string, partyOf: PartyOf): SeenAddress {
-  const { holder, hasBlock, subnet, subnetOwner, orphan, move, revision, lease, conditions } = address;
+  const { holder, hasBlock, subnet, subnetOwner, orphan, move, revision, lease, conditions } =
+    address;
   const party = holder && partyOf(holder);
   // Only a forgotten node leaves an address without a block. Its name may be another machine's by now.
   const from = party && !hasBlock ? { ...party, isOver: true } : party;
@@ -139,6 +150,7 @@ function viewOf(address: AddressKeys, target: string, partyOf: PartyOf): SeenAdd
     revision,
     lease,
     home: move?.home ?? homeIn(subnet, subnetOwner && partyOf(subnetOwner)?.gateway),
+    subnetOwner,
     conditions,
   };
 }

@@ -62,11 +62,19 @@ export async function requireChecked(
   if (node !== undefined) throw mayServe(node, subject);
 }
 
-/** Throws `not-ready` if a node remembers the address on a node that has not checked the restored store. */
-export async function refuseWithheld(central: CentralStore, ip: Ip): Promise<void> {
-  const { withheld } = await readRollCall(central);
-  const holder = withheld.find(({ prefix }) => containsIp(prefix, ip));
-  if (holder !== undefined) throw mayServe(holder.node, ip);
+/**
+ * Throws `not-ready` if a node remembers the address on a node that has not checked the restored store. An address that has returned
+ * to its block has no key to remember, so `home`, the node of that block, must have checked too.
+ */
+export async function refuseWithheld(
+  central: CentralStore,
+  ip: Ip,
+  home: string | undefined,
+): Promise<void> {
+  const { withheld, unchecked } = await readRollCall(central);
+  const holder = withheld.find(({ prefix }) => containsIp(prefix, ip))?.node;
+  const node = holder ?? unchecked.find((name) => name === home);
+  if (node !== undefined) throw mayServe(node, ip);
 }
 
 /** Throws `not-confirmed` if a node remembers blocks under this name. A new machine would get them, and check in their owner's place. */

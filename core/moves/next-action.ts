@@ -87,7 +87,10 @@ export const holdsUpVm = ({ kind, state }: TypedMove): boolean =>
 /** Whether a restore may have outdated the move: its record is older than the marker, or no living node has released the address. */
 export function awaitsRollCall(move: TypedMove, isBeforeMarker: boolean): boolean {
   const { kind, state, evidence, from, to } = move;
-  if (state.is === "refused" || (state.is === "releasing" && evidence !== "old-node")) return false;
+  if (state.is === "refused") return false;
+  // The old node has yet to confirm the address, unless an operator brings it home.
+  const isBroughtHome = kind.is === "command" && isSame(from, to) && !move.isInCloud;
+  if (state.is === "releasing" && evidence !== "old-node" && !isBroughtHome) return false;
   if (isBeforeMarker) return true;
   return evidence !== "old-node" && kind.is !== "repair" && !move.isInCloud && !isSame(from, to);
 }

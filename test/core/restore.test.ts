@@ -83,6 +83,11 @@ test.for([
   ["its VM runs here", true, other, true, "take"],
   ["nothing shows that it is here", false, other, false, "ask"],
   ["nothing shows that, and it is moving", false, other, true, "drop"],
-] as const)("the store lacks an address of the pool, and %s", ([, isWitnessed, named, isMoving, expected]) => {
-  expect(settleDifference({ node: "own", isWitnessed, named, canAsk: true, isMoving })).toBe(expected);
-});
+] as const)(
+  "the store lacks an address of the pool, and %s",
+  ([, isWitnessed, named, isMoving, expected]) => {
+    expect(settleDifference({ node: "own", isWitnessed, named, canAsk: true, isMoving })).toBe(
+      expected,
+    );
+  },
+);

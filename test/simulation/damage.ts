@@ -18,7 +18,11 @@ const keys = new Keys();
 
 function writeByHand({ store }: World, key: string, value?: string): void {
   const change = value === undefined ? { key } : { key, value };
-  store.transact({ id: `by hand ${time.random.below(2 ** 32)}`, conditions: [], changes: [change] });
+  store.transact({
+    id: `by hand ${time.random.below(2 ** 32)}`,
+    conditions: [],
+    changes: [change],
+  });
 }
 
 export async function deleteMovedKey(world: World, machine: Machine): Promise<boolean> {
@@ -47,7 +51,8 @@ export async function giveSubnetTwice(world: World, machine: Machine): Promise<v
 
 /** A machine that was forgotten boots with its old state folder. */
 export async function returnForgotten(world: World, amount: number): Promise<boolean> {
-  const { node, state, subnet } = world.forgotten[Math.floor(amount * world.forgotten.length)] ?? {};
+  const { node, state, subnet } =
+    world.forgotten[Math.floor(amount * world.forgotten.length)] ?? {};
   if (node === undefined || state === undefined) return false;
   files.set(STRAY_FILE, state);
   await command(world, "return", async (central) => {
@@ -57,7 +62,8 @@ export async function returnForgotten(world: World, amount: number): Promise<boo
       () => undefined,
       toBrokerError,
     );
-    if (refusal?.code !== "node-replaced") world.fail(`${node} does not learn that it was replaced`);
+    if (refusal?.code !== "node-replaced")
+      world.fail(`${node} does not learn that it was replaced`);
   });
   return true;
 }

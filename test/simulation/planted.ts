@@ -69,7 +69,13 @@ export const plantedInSimulation: readonly PlantedInSimulation[] = [
     faults: "stands still|session ends|slow",
     bug: "a former member writes its leases",
     reportedAs: /when it was no member/,
-    edits: [edit("broker/cluster/lease-mirror.ts", "conditions: [fence], changes", "conditions: [], changes")],
+    edits: [
+      edit(
+        "broker/cluster/lease-mirror.ts",
+        "conditions: [fence], changes",
+        "conditions: [], changes",
+      ),
+    ],
   },
   {
     faults: UNNOTICED,

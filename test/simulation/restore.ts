@@ -81,7 +81,11 @@ export async function restoreStore(world: World, { pauses }: { pauses: boolean }
  * Nobody waits: `next` happens at once, while the running nodes take from `soonest` to `RECONNECTED` to find the store again. A node counts as
  * a witness if the backup shows it as running, and no other fault keeps it from answering.
  */
-export async function restoreUnnoticed(world: World, soonest: number, next: () => Promise<unknown>) {
+export async function restoreUnnoticed(
+  world: World,
+  soonest: number,
+  next: () => Promise<unknown>,
+) {
   const { store, backup } = world;
   if (backup === undefined || store.isDown) return false;
   const members = world.nodes().filter((node) => node.broker?.member.joined() !== undefined);

@@ -20,7 +20,11 @@ const simulate = (path: string, ...options: string[]): Promise<string> =>
   );
 
 /** Each step names its machine from 1. An amount below a half chooses a pause of reclaim. */
-async function replay(path: string, steps: (readonly [Kind, number, number?])[], ...options: string[]) {
+async function replay(
+  path: string,
+  steps: (readonly [Kind, number, number?])[],
+  ...options: string[]
+) {
   await using folder = await temporaryFolder();
   const operations = steps.map(([kind, machine, amount = 0.9]) => {
     return { kind, machine: machine - 1, vm: 0, amount, wait: 5_000 };
@@ -62,6 +66,18 @@ test("an address that a node remembers on a silent node cannot be moved home", a
     ["VM migrates", 2],
     ["store is restored while a node is off", 2],
     ["address is moved", 1],
+  ]);
+  expect(output).toMatch(/^ +1 {2}address is moved[^]*^passed/m);
+  expect(output).not.toContain("move succeeded");
+});
+
+test("an address that has gone home to a silent node cannot be moved to its earlier node", async () => {
+  const output = await replay(program, [
+    ["VM migrates", 2],
+    ["store is backed up", 1],
+    ["VM migrates", 1],
+    ["store is restored while a node is off", 1],
+    ["address is moved", 2],
   ]);
   expect(output).toMatch(/^ +1 {2}address is moved[^]*^passed/m);
   expect(output).not.toContain("move succeeded");
