@@ -23,29 +23,29 @@ interface ReportOptions {
 
 export function moveReports({ node, pool, health, isRouted, isAnnounced }: ReportOptions) {
   return {
-    waiting(ips: readonly Ip[], [other]: readonly string[]): void {
+    waiting: (ips: readonly Ip[], [other]: readonly string[]): void => {
       health.warn(WAITING, other === undefined ? [] : [problemOf(WAITING, { ips, other })]);
     },
-    missing(missing: readonly Ip[]): void {
+    missing: (missing: readonly Ip[]): void => {
       health.warn(MISSING, () => {
         const [ip, ...more] = isRouted ? missing.filter((one) => !isOfPool(pool, one)) : [];
         const ips = `${ip}${more.length > 0 ? ` and ${more.length} more` : ""}`;
         return ip && problemOf(MISSING, { ips, ip, node });
       });
     },
-    contested(moves: readonly KnownMove[]): void {
+    contested: (moves: readonly KnownMove[]): void => {
       const reports = moves.flatMap(({ ip, move: { repair, from, to } }) => {
         const other = from.node === node ? to.node : from.node;
         return repair === "conflict" ? { ...problemOf(CONTESTED, { ip, other }), ip } : [];
       });
       health.warn(CONTESTED, reports.slice(0, MAX_REPORTS));
     },
-    late(ips: readonly Ip[]): void {
+    late: (ips: readonly Ip[]): void => {
       const [ip] = ips;
       if (ip === undefined) health.clear(LATE);
       else health.warn(LATE, problemOf(LATE, { ips, ip, node }));
     },
-    homeless(ips: readonly Ip[]): void {
+    homeless: (ips: readonly Ip[]): void => {
       const isReachable = ips.length === 0 || isAnnounced;
       health.warn(HOMELESS, isReachable ? [] : [problemOf(HOMELESS, { ips, node })]);
     },

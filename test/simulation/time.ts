@@ -89,7 +89,7 @@ export const sleep = (delay: number) =>
   new Promise<void>((resolve) => void setTimeout(resolve, delay));
 
 /** Runs all callbacks of settled promises now. A turn of the event loop for each timer would take a tenth of the run. */
-const drainPromises = (process as unknown as { _tickCallback(): void })._tickCallback;
+const drainPromises = (process as unknown as { _tickCallback: () => void })._tickCallback;
 
 /** Fires timers until the work has ended. `check` runs after each timer and all that it has set off. */
 export async function runUntilDone(work: Promise<void>, check: () => void): Promise<void> {
