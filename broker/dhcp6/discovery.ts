@@ -33,6 +33,7 @@ const ON_LINK = 0x80;
 /** The flags R and S. A proxy does not override the answer of the address's holder (RFC 4861 7.2.8). */
 const ROUTER_AND_SOLICITED = 0xc0;
 const OVERRIDE = 0x20;
+const ROUTER_AND_OVERRIDE = 0xa0;
 /** In seconds, and the longest possible (RFC 8319): VMs keep their routes while the broker is stopped. */
 const LIFETIME = 0xffff;
 const ALL_NODES: Station = {
@@ -108,6 +109,10 @@ export const proxyAdvertisement = (router: Station, vm: Station, target: Ip): Bu
 /** Replaces the MAC that the link's other nodes have cached for the address (RFC 4861 7.2.6). */
 export const overrideAdvertisement = (owner: Station): Buffer =>
   neighbourAdvertisement(owner, ALL_NODES, owner.ip, OVERRIDE);
+
+/** The same for the router's own address. Without the flag R, a VM would remove its default route. */
+export const routerOverride = (router: Station): Buffer =>
+  neighbourAdvertisement(router, ALL_NODES, router.ip, ROUTER_AND_OVERRIDE);
 
 function neighbourAdvertisement(from: Station, to: Station, target: Ip, flags: number): Buffer {
   const message = Buffer.concat([

@@ -14,6 +14,7 @@ import {
   proxyAdvertisement,
   readSolicitation,
   routerAdvertisement,
+  routerOverride,
 } from "./discovery.ts";
 import type { Packet } from "./packet.ts";
 import type { Client } from "./server.ts";
@@ -68,13 +69,17 @@ export class Router {
 
   /** Advertises once to a MAC that has appeared on a port. A migrated or restored VM does not solicit. */
   async greet(mac: Mac): Promise<void> {
-    const { table } = this.#options.bridge;
+    const { bridge, send } = this.#options;
+    const { table, links } = bridge;
     const port = table.presentOn(mac);
     if (port === undefined) return void this.#greeted.delete(mac);
     const place = `${port} ${table.facts(port)?.epoch}`;
     if (this.#greeted.get(mac) === place || this.#content === undefined) return;
     this.#greeted.set(mac, place);
     await this.#advertise(port);
+    // Linux ignores a router advertisement, with its MAC, if it has a static default route through that router.
+    if (this.#reached.has(port) && links.bridge !== undefined)
+      send(port, routerOverride({ mac: links.bridge.mac, ip: LINK_LOCAL_ROUTER }));
   }
 
   async receive(client: Client, packet: Packet): Promise<void> {

@@ -31,7 +31,7 @@ function unusedDrops(twins: NodeNetwork, prefix: Prefix): readonly string[] {
   const drops = [...nics].map((nic) => `${destination(prefix)}-i ${nic} -o ${nic} -j DROP`);
   // An address of the node's own blocks may have moved to another node.
   const own = (twins.away ?? []).length === 0 ? [] : blocksOf(twins).map(({ subnet }) => subnet);
-  const used = [...own, ...(ipv6Nodes?.blocks ?? [])];
+  const used = [...own, ...(ipv6Nodes?.blocks ?? []), ...ofFamily(twins, twins.peerSources ?? [])];
   if (used.length === 0) return drops;
   return [
     // Guests' packets need not walk through a rule for each node.

@@ -86,3 +86,11 @@ test("the flows of a twin go with those of its IPv4 address", async () => {
   );
   expect(await deleteFlows(({ original }) => original.source === "10.9.0.5")).toBe(1);
 });
+
+test("the router's packets for a source prefix of another node's VM are passed on", () => {
+  const peerSources = [prefix("192.168.50.0/24"), prefix("2001:db8::c0a8:3200/120")];
+  expect(rules("mangle", "2001:db8::/64", { peerSources })?.slice(-2)).toEqual([
+    "-d 2001:db8::c0a8:3200/120 -j RETURN",
+    "-d 2001:db8::/64 -i uplink -o uplink -j DROP",
+  ]);
+});
