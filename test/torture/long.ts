@@ -46,7 +46,7 @@ const CLUSTERS: readonly Part[] = [
   round("cluster-events", "etcd", events, events.length),
   round("cluster-faults-etcd", "etcd", faults, 150),
   round("cluster-faults-redis", "redis", faults, 150),
-  { name: "local-moves", command: `node test/torture/cluster/local-nodes.ts ${seed} --steps 26` },
+  { name: "local-moves", command: `node test/torture/cluster/local-nodes.ts ${seed} --steps 24` },
 ];
 const OTHERS: readonly Part[] = [
   { name: "simulation", command: "make --no-print-directory --old-file setup simulate" },

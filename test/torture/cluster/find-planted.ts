@@ -16,7 +16,7 @@ const LOCAL = join(import.meta.dirname, "local-nodes.ts");
 /** Of a plan for one bug: milliseconds between two steps, and steps. */
 const [GAP, ROUND] = ["2500", "12"];
 /** Each kind of supply, and two nodes that survive the death of two. */
-const NODES = "4";
+const NODES = 4;
 /** Another failure may end a run before the bug's own rule is broken. The next run has the next seed. */
 const MOST_RUNS = 3;
 /** Lines of such a failure that are printed. */
@@ -60,14 +60,14 @@ async function find(planted: PlantedInCluster): Promise<void> {
 
 /** Returns the lines of the run's failure, or none if it passed. */
 async function torture(
-  { troubles }: PlantedInCluster,
+  { troubles, nodes = NODES }: PlantedInCluster,
   program: string,
   seed: number,
 ): Promise<readonly string[]> {
   const rounds = join(program, `../rounds-${seed}.jsonl`);
   const own = ["--rounds", rounds, "--failure", `${program}.failure-${seed}`];
   const short = ["--least", "0", "--whole", "--impatient", "--gap", GAP, "--round", ROUND];
-  const size = ["--nodes", NODES, "--minutes", values.minutes];
+  const size = ["--nodes", String(nodes), "--minutes", values.minutes];
   const words =
     troubles === "local"
       ? [LOCAL, "--only", "migration, none", "--steps", "5"]

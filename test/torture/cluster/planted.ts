@@ -6,6 +6,8 @@ import type { Kind } from "./plan.ts";
 export interface PlantedInCluster extends Planted {
   /** The kinds of step that bring it out, or `local` for local-nodes.ts. A round with "store put back" begins with growth and a move. */
   readonly troubles: readonly Kind[] | "local";
+  /** Where the usual small cluster hides it. */
+  readonly nodes?: number;
 }
 
 export const plantedInCluster: readonly PlantedInCluster[] = [
@@ -100,6 +102,8 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   },
   {
     bug: "the brake is off by one",
+    // The brake also holds when half of the nodes are silent.
+    nodes: 5,
     troubles: ["two machines die"],
     reportedAs: /nodes were silent together/,
     edits: [edit("core/cluster/brake.ts", "silent >= 2", "silent > 2")],
