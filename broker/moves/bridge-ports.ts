@@ -56,6 +56,7 @@ export function movePorts(
   { bridge, guards, staleFlows }: PortServices,
   kernel: Pick<PortKernel, "sendArpReply" | "learnedPort" | "scan">,
   log: Pick<Telemetry["log"], "warn">,
+  gatewayOf?: (ip: Ip) => Ip,
 ): MovePorts {
   const { table, links } = bridge;
   /** Where a MAC has sent without a lease. The epoch ends with the port's carrier. */
@@ -124,6 +125,16 @@ export function movePorts(
     });
   }
 
+  /** The VM's address never left, but another node may have answered for the gateway meanwhile. */
+  function welcomeBack(mac: Mac, sighting: Sighting): void {
+    const [lease] = bridge.leases.of(mac);
+    const gateway = lease && gatewayOf?.(lease.ip);
+    if (gateway === undefined) return;
+    twice(() => {
+      if (isOn(sighting.port, sighting)) announce(sighting.port, gateway, mac);
+    });
+  }
+
   guards.ports.watch((mac, port, source) => {
     const before = senders.get(mac);
     const since = isOn(port, before) ? before.since : Date.now();
@@ -131,6 +142,7 @@ export function movePorts(
       port === undefined ? undefined : { port, epoch: table.facts(port)?.epoch, since };
     if (sighting !== undefined) senders.set(mac, sighting);
     if (sighting !== undefined && source !== undefined) sources.set(`${mac} ${source}`, sighting);
+    if (sighting !== undefined && !isOn(port, before)) welcomeBack(mac, sighting);
     introduce(mac);
   });
 

@@ -10,6 +10,7 @@ import { linkWitness } from "#broker/linux/evidence/link-question.ts";
 import { answersPing } from "#broker/linux/icmp-echo.ts";
 import { hostAddresses } from "#broker/linux/peer-routes.ts";
 import { nextHopFirst } from "#broker/peers/node-address.ts";
+import { gatewayOf } from "#broker/setup/node-pool.ts";
 import { followOwnSources } from "#broker/peers/own-sources.ts";
 import type { PeerRoutes } from "#broker/peers/peer-routes.ts";
 import type { Task } from "#broker/task.ts";
@@ -62,7 +63,9 @@ export async function wireCluster(
       telemetry,
       problems,
       policies: { ...policies, ofNode: () => ofNode },
-      ports: movePorts(services, host.kernel, telemetry.log),
+      ports: movePorts(services, host.kernel, telemetry.log, (ip) =>
+        gatewayOf(host.served.recorded, ip),
+      ),
       site: siteOf(host, peerRoutes, undefined),
       ...(ipv6 && linkOf(host, peerRoutes, { ipv6, sources: sources.list })),
     },

@@ -155,7 +155,7 @@ async function callOff(
 function requireArrival({ ip, to }: MoveOrder, { from }: SeenAddress): void {
   if (from?.node === to) return;
   throw new BrokerError("stale-call", `${ip} now belongs to ${from?.node ?? "no node"}`, {
-    hint: "another command moved it, or its node was forgotten: check with cocoon-net why --cluster",
+    hint: `another command or a broker changed the move, or a node was forgotten: check with cocoon-net why --cluster, and with cocoon-net status on ${to}`,
   });
 }
 
