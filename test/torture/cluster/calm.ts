@@ -1,12 +1,13 @@
 // A day and a night without trouble, with which each round begins: nodes grow and shrink, and guests move, all of which the trouble after
 // that mostly forbids.
 
+import { setTimeout as delay } from "node:timers/promises";
 import { ip as address } from "#core/address/address.ts";
 import { containsIp, parsePrefix } from "#core/address/prefix.ts";
 import { SECOND } from "#core/time.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
 import { moveGuest } from "./nemesis.ts";
-import { leasesOf } from "./peace.ts";
+import { leasesOf, statusOf } from "./peace.ts";
 import type { Node, World } from "./world.ts";
 
 /** Guests that come to a node at once, for which it needs a second block, and those of them that stay. */
@@ -16,6 +17,8 @@ const STAYING = 4;
 const NIGHT = 200;
 /** For what takes some seconds, but half a minute where a node has to find its store first. */
 const LONGEST = 90 * SECOND;
+/** A node that has registered decides within this time which blocks it gives back. */
+const DECIDED = 5 * SECOND;
 
 /** Who does not get that far within its time goes on while the trouble begins. */
 export async function passDay(world: World): Promise<void> {
@@ -29,6 +32,8 @@ export async function passDay(world: World): Promise<void> {
   for (const outcome of await Promise.allSettled(work))
     if (outcome.status === "rejected")
       history.note({ kind: "nemesis", what: `a calm day: ${outcome.reason}` });
+  // Not earlier: the guests that stayed would leave before their node has wrongly given their block back.
+  world.allowGuests(true);
 }
 
 /** And gives back by night what it took, unless guests stay there. */
@@ -58,9 +63,12 @@ async function growByDay({ name, machine }: Node, staying: number, world: World)
     await machine.sleep(NIGHT);
     await machine.start();
     if (staying === 0) await wait("a block that nobody uses", async () => !(await hasGrown()));
+    else {
+      await wait("its registration", async () => !(await statusOf(machine)).cluster?.reason);
+      await delay(DECIDED);
+    }
   } finally {
     guests.crowd(0);
-    guests.asks = true;
   }
 }
 
