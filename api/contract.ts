@@ -2,6 +2,7 @@
 
 import * as z from "zod/mini";
 import manifest from "#package.json" with { type: "json" };
+import { isLabelText } from "#core/printable.ts";
 import { forecastAnswer, problemAnswer } from "./problems.ts";
 
 /** The release, from package.json. A plugin or command two minor versions apart from the broker still works. */
@@ -234,7 +235,7 @@ export const forgetAnswer = z.object({
 export type ForgetAnswer = z.infer<typeof forgetAnswer>;
 
 /** Printable, and short enough for a table; empty: the guest has none any more. */
-export const labelRequest = z.object({ vmID: z.string().check(z.regex(/^\P{C}{0,253}$/u)) });
+export const labelRequest = z.object({ vmID: z.string().check(z.refine(isLabelText)) });
 
 export const labelAnswer = z.object({ ip: z.string(), owner: z.string(), vmID: z.string() });
 export type LabelAnswer = z.infer<typeof labelAnswer>;

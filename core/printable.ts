@@ -10,3 +10,6 @@ export const escapeControls = (text: string): string =>
     CONTROLS,
     (control) => `\\u${control.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
+
+/** At most 253 printable characters. V8 compiles the pattern at the first call; in a schema, it would do so at every start. */
+export const isLabelText = (text: string): boolean => /^\P{C}{0,253}$/u.test(text);

@@ -5,6 +5,7 @@ import type { IncomingMessage } from "node:http";
 import * as z from "zod/mini";
 import { parseJson } from "#core/parse-json.ts";
 import { readText } from "#api/answer-text.ts";
+import { isLabelText } from "#core/printable.ts";
 import { SECOND } from "#core/time.ts";
 import { sendRequest } from "#io/http.ts";
 
@@ -12,7 +13,7 @@ const ANSWER_LIMIT = 3 * SECOND;
 /** A VM takes about 300 bytes. */
 const MAX_ANSWER_BYTES = 16 * 1_024 * 1_024;
 
-const text = z.string().check(z.regex(/^\P{C}{0,253}$/u));
+const text = z.string().check(z.refine(isLabelText));
 const vmName = z.catch(text, "");
 /** The daemon's short record has `name`. Cocoon's full record has `config.name`. */
 const vmList = z.array(

@@ -7,7 +7,7 @@ import { isCocoonVm, isFoundInNamespace } from "#core/ledger/vm.ts";
 import { SECOND } from "#core/time.ts";
 import type { CniPort } from "#broker/bridge/cni-ports.ts";
 import type { BridgePort } from "#broker/bridge/links.ts";
-import { guardSets as sets, twinSets } from "#broker/node/guard-sets.ts";
+import { fieldsOf, guardSets as sets, twinSets } from "#broker/node/guard-sets.ts";
 import type { SetName } from "#broker/node/port-kernel.ts";
 import type { SetElement } from "./guard-tables.ts";
 
@@ -90,12 +90,12 @@ export const isConfined = (link: BridgePort, behind: CniPort, usesDhcp: boolean)
   behind.isVm && (ownLeases(link, behind).length > 0 || behind.leases.length === 0 || usesDhcp);
 
 export function readOccupant(key: string): [number, Occupant] {
-  const [port, epoch, first] = key.split(" . ");
+  const [port, epoch, first] = fieldsOf(key);
   return [Number(port), { epoch: Number(epoch), first: first as Mac }];
 }
 
 export function readPlacement(key: string): [Mac, Placement] {
-  const [mac, port, first, second] = key.split(" . ");
+  const [mac, port, first, second] = fieldsOf(key);
   const departedAt = second === "0" ? undefined : Number(second) * SECOND;
   return [mac as Mac, { port: Number(port), first: first as Mac, departedAt }];
 }

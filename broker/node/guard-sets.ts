@@ -114,10 +114,21 @@ export const twinSets: ReadonlyMap<SetName, SetName> = new Map(
   }),
 );
 
+/** The fields of an element's key. String.split calls into V8's runtime, which costs several times as much. */
+export function fieldsOf(key: string): string[] {
+  const fields: string[] = [];
+  let from = 0;
+  for (let to = key.indexOf(" . "); to >= 0; to = key.indexOf(" . ", from)) {
+    fields.push(key.slice(from, to));
+    from = to + " . ".length;
+  }
+  fields.push(key.slice(from));
+  return fields;
+}
+
 export function setText({ set, type }: SetName, keys: readonly string[]): string {
   const quoted = keys.map((key) =>
-    key
-      .split(" . ")
+    fieldsOf(key)
       .map((value, index) => (type[index] === "ifname" ? `"${value}"` : value))
       .join(" . "),
   );
