@@ -8,7 +8,7 @@ import { toBrokerError } from "#core/errors.ts";
 import { type WitnessAnswer, isAnswered, unexplainedOwners } from "#core/moves/restore.ts";
 import type { Millis } from "#core/time.ts";
 import type { CentralStore } from "./central-store.ts";
-import { readAs, valueIn } from "./records.ts";
+import { readAs, readDispute, valueIn } from "./records.ts";
 import { checkText, lostInCheck, markerText, readRollCall, runningWith } from "./roll-call.ts";
 import { settle } from "./settle.ts";
 import { type Entry, MAX_PAGE, type Revision } from "./store.ts";
@@ -39,6 +39,8 @@ export interface Question {
   readonly askedAt: Millis;
   /** A node that need not answer. */
   readonly except: string | undefined;
+  /** Grows while the answers are awaited, because such a node has no session for a moment before it registers. */
+  readonly returning: Set<string>;
 }
 
 const witnessesIn = async (central: Central, except?: string): Promise<readonly string[]> =>
@@ -52,7 +54,7 @@ export async function askWitnesses(
   if ((await witnessesIn(central, except)).length === 0) return undefined;
   try {
     const outcome = await settle(central.store, [], [{ key: central.keys.question, value: "{}" }]);
-    if (outcome.made) return { revision: outcome.revision, askedAt: performance.now(), except };
+    if (outcome.made) return { revision: outcome.revision, askedAt: performance.now(), except, returning: new Set() };
   } catch (thrown) {
     if (toBrokerError(thrown).code !== "store-refused") throw thrown;
     await central.requireIntact?.();
@@ -60,10 +62,23 @@ export async function askWitnesses(
   return undefined;
 }
 
+/** A broker that is refused because its name has a session files a dispute. */
+async function disputingAmong(
+  { store, keys }: Central,
+  nodes: readonly string[],
+): Promise<readonly string[]> {
+  if (nodes.length === 0) return [];
+  const { entries } = await store.range(keys.allDisputes, { limit: MAX_PAGE });
+  const disputing = new Set(entries.map((entry) => valueIn(entry, readDispute)?.node));
+  return nodes.filter((node) => disputing.has(node));
+}
+
 /** Once this is true, the store has a marker if a node that answered knows more than the store. */
 export async function hasAnswers(central: Central, question: Question): Promise<boolean> {
   const { store, keys } = central;
-  const witnesses = await witnessesIn(central, question.except);
+  const { returning } = question;
+  const running = await witnessesIn(central, question.except);
+  const witnesses = [...returning.union(new Set(running))];
   const answers = new Map<string, WitnessAnswer>();
   for (let first = 0; first < witnesses.length; first += MAX_PAGE) {
     const some = witnesses.slice(first, first + MAX_PAGE);
@@ -73,7 +88,9 @@ export async function hasAnswers(central: Central, question: Question): Promise<
       if (answer !== undefined) answers.set(node, answer);
     }
   }
-  if (!isAnswered(witnesses, answers, performance.now() - question.askedAt)) return false;
+  const silent = witnesses.filter((node) => !answers.has(node));
+  for (const node of await disputingAmong(central, silent)) returning.add(node);
+  if (!isAnswered({ running, returning }, answers, performance.now() - question.askedAt)) return false;
   if (unexplainedOwners(answers, []).length === 0) return true;
   const [marker] = await store.get([keys.rollback]);
   const owners = unexplainedOwners(answers, (await readRollCall(central)).withheld);

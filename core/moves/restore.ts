@@ -7,6 +7,8 @@ import { type Millis, SECOND } from "#core/time.ts";
 
 /** A running node has found a restored store by then, also where its connection broke without a reset. */
 export const RECONNECT_TIME: Millis = 20 * SECOND;
+/** Two sessions of the usual length. */
+const RETURN_TIME: Millis = 60 * SECOND;
 /** For a node that is only busy. */
 const ANSWER_TIME: Millis = 3 * SECOND;
 
@@ -57,13 +59,21 @@ export interface WitnessAnswer {
   readonly missing: readonly Block[];
 }
 
+export interface Witnesses {
+  /** The nodes that have a session. */
+  readonly running: readonly string[];
+  /** The nodes that reach the store, and are refused until a session of an earlier boot has ended. A backup brings those back. */
+  readonly returning: ReadonlySet<string>;
+}
+
 /** A node that has crashed keeps its session for a while, and must not hold up the cluster. */
 export function isAnswered(
-  witnesses: readonly string[],
+  { running, returning }: Witnesses,
   answers: ReadonlyMap<string, WitnessAnswer>,
   waited: Millis,
 ): boolean {
-  if (witnesses.every((node) => answers.has(node))) return true;
+  if (waited < RETURN_TIME && [...returning].some((node) => !answers.has(node))) return false;
+  if (running.every((node) => answers.has(node))) return true;
   const isSteady = answers.values().some((answer) => answer.isSteady);
   return waited >= (isSteady ? ANSWER_TIME : RECONNECT_TIME);
 }

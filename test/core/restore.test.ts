@@ -62,7 +62,15 @@ test.for([
   const answers = Object.entries(steady).map(
     ([node, isSteady]) => [node, { isSteady, missing: [] }] as const,
   );
-  expect(isAnswered(["one", "two"], new Map(answers), waited)).toBe(expected);
+  const witnesses = { running: ["one", "two"], returning: new Set<string>() };
+  expect(isAnswered(witnesses, new Map(answers), waited)).toBe(expected);
+});
+
+test("a node that a session of its earlier boot keeps out is awaited for a minute", () => {
+  const witnesses = { running: ["one"], returning: new Set(["two"]) };
+  const answers = new Map([["one", { isSteady: true, missing: [] }]]);
+  expect(isAnswered(witnesses, answers, 59_999)).toBe(false);
+  expect(isAnswered(witnesses, answers, 60_000)).toBe(true);
 });
 
 test("a missing block marks a restore once, and only if its owner does not answer", () => {

@@ -2,11 +2,12 @@
 
 import { Keys } from "#cluster/keys.ts";
 import { pauseReclaim, resumeReclaim } from "#cluster/reclaim/pause.ts";
-import { readBlock, valueIn } from "#cluster/records.ts";
+import { readBlock, readSession, valueIn } from "#cluster/records.ts";
 import type { Ip } from "#core/address/address.ts";
 import { containsIp } from "#core/address/prefix.ts";
 import { MEMBER_FILE, readEpoch } from "#state/member-file.ts";
 import { command, forget } from "./commands.ts";
+import { files } from "./edges.ts";
 import type { Machine } from "./machine.ts";
 import type { Snapshot } from "./store.ts";
 import { sleep, time } from "./time.ts";
@@ -90,7 +91,11 @@ export async function restoreUnnoticed(
   if (backup === undefined || store.isDown) return false;
   const members = world.nodes().filter((node) => node.broker?.member.joined() !== undefined);
   const lost = goBack(world, backup);
-  const isShown = ({ name }: Machine) => store.get(keys.sessions(name))?.value.includes('"broker"');
+  function isShown({ name, config }: Machine): boolean {
+    const { broker, instance } = valueIn(store.get(keys.sessions(name)), readSession) ?? {};
+    const state = files.get(`${config.stateDir}/${MEMBER_FILE}`);
+    return broker !== undefined && state?.includes(`"${instance}"`) === true;
+  }
   const isHealthy = (node: Machine) =>
     isMember(node) && node.path.delay < 100 && node.process.writesLeft === Infinity;
   const unwitnessed = lost.filter(({ ip, witnesses }) => {

@@ -168,9 +168,7 @@ export function installTime(): void {
     setTimeout(() => limit.abort(), delay);
     return limit.signal;
   };
-  os.networkInterfaces = () => ({
-    eth0: [{ mac: currentProcess().name, family: "IPv6" } as os.NetworkInterfaceInfo],
-  });
+  os.networkInterfaces = () => ({});
   performance.now = () => time.now;
   Math.random = () => time.random.real();
   crypto.randomUUID = () => `${time.random.below(2 ** 32)}-0-0-0-${time.random.below(2 ** 32)}`;
