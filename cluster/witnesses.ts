@@ -54,7 +54,13 @@ export async function askWitnesses(
   if ((await witnessesIn(central, except)).length === 0) return undefined;
   try {
     const outcome = await settle(central.store, [], [{ key: central.keys.question, value: "{}" }]);
-    if (outcome.made) return { revision: outcome.revision, askedAt: performance.now(), except, returning: new Set() };
+    if (outcome.made)
+      return {
+        revision: outcome.revision,
+        askedAt: performance.now(),
+        except,
+        returning: new Set(),
+      };
   } catch (thrown) {
     if (toBrokerError(thrown).code !== "store-refused") throw thrown;
     await central.requireIntact?.();
@@ -90,7 +96,8 @@ export async function hasAnswers(central: Central, question: Question): Promise<
   }
   const silent = witnesses.filter((node) => !answers.has(node));
   for (const node of await disputingAmong(central, silent)) returning.add(node);
-  if (!isAnswered({ running, returning }, answers, performance.now() - question.askedAt)) return false;
+  if (!isAnswered({ running, returning }, answers, performance.now() - question.askedAt))
+    return false;
   if (unexplainedOwners(answers, []).length === 0) return true;
   const [marker] = await store.get([keys.rollback]);
   const owners = unexplainedOwners(answers, (await readRollCall(central)).withheld);

@@ -36,6 +36,18 @@ export const plantedInSimulation: readonly PlantedInSimulation[] = [
     edits: [edit("cluster/moves/begin-move.ts", "hasAsked = false", "hasAsked = true")],
   },
   {
+    faults: "is restored$",
+    bug: "a node does not write back the addresses that have moved to it",
+    reportedAs: /the store does not know that|is in the pools of|is leased on/,
+    edits: [
+      edit(
+        "broker/moves/moved-addresses.ts",
+        "differences.filter(({ ip }) => !contested.has(ip))",
+        "[]",
+      ),
+    ],
+  },
+  {
     faults: "lost name",
     bug: "a new machine gets the name of a node that the store has lost",
     reportedAs: /a second machine has the name/,

@@ -2,13 +2,14 @@
 
 import { Keys } from "#cluster/keys.ts";
 import { pauseReclaim, resumeReclaim } from "#cluster/reclaim/pause.ts";
-import { readBlock, readSession, valueIn } from "#cluster/records.ts";
+import { readSession, valueIn } from "#cluster/records.ts";
 import type { Ip } from "#core/address/address.ts";
 import { containsIp } from "#core/address/prefix.ts";
 import { MEMBER_FILE, readEpoch } from "#state/member-file.ts";
 import { command, forget } from "./commands.ts";
 import { files } from "./edges.ts";
 import type { Machine } from "./machine.ts";
+import { ownerInStore } from "./rules.ts";
 import type { Snapshot } from "./store.ts";
 import { sleep, time } from "./time.ts";
 import { ADDRESSES, type World } from "./world.ts";
@@ -21,11 +22,6 @@ const RECONNECTED = 15_000;
 const WRITTEN = 2_000;
 
 const keys = new Keys();
-
-function ownerInStore({ store }: World, ip: Ip): string | undefined {
-  const entries = keys.around(ip).map((key) => store.get(key));
-  return valueIn(entries.findLast(Boolean), readBlock)?.node;
-}
 
 /** The closest route decides. */
 function routeOf({ routes }: Machine, ip: Ip): string | undefined {

@@ -1,7 +1,8 @@
 // What must hold in a simulated cluster: at every moment, and once the faults have stopped.
 
 import { Keys } from "#cluster/keys.ts";
-import { readAddress, valueIn } from "#cluster/records.ts";
+import { readAddress, readBlock, valueIn } from "#cluster/records.ts";
+import type { Ip } from "#core/address/address.ts";
 import { ADDRESSES, type World } from "./world.ts";
 
 const keys = new Keys();
@@ -20,6 +21,11 @@ export function duplicateIn(world: World): string | undefined {
       return `${ip} is leased on ${first!.node.name} and on ${second.node.name}`;
   }
   return undefined;
+}
+
+export function ownerInStore({ store }: World, ip: Ip): string | undefined {
+  const entries = keys.around(ip).map((key) => store.get(key));
+  return valueIn(entries.findLast(Boolean), readBlock)?.node;
 }
 
 /** Empty once the cluster has recovered. */
@@ -51,5 +57,7 @@ function* copyFaults(world: World) {
       const copy = valueIn(world.store.get(keys.pool(ip)), readAddress);
       if (copy?.node !== node.name || copy.mac !== mac || copy.state !== "leased")
         yield `the store lacks the lease of ${ip} on ${node.name}`;
+      if (ownerInStore(world, ip) !== node.name)
+        yield `the store does not know that ${ip} lives on ${node.name}`;
     }
 }

@@ -76,6 +76,9 @@ test("an address that has gone home to a silent node cannot be moved to its earl
     ["VM migrates", 2],
     ["store is backed up", 1],
     ["VM migrates", 1],
+    // These nodes then no longer remember the address's short stay in the store.
+    ["broker is restarted", 2],
+    ["broker is restarted", 3],
     ["store is restored while a node is off", 1],
     ["address is moved", 2],
   ]);
