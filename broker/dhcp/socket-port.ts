@@ -12,6 +12,8 @@ export type Destination =
   | { readonly kind: "relay"; readonly ip: Ip };
 
 export interface SocketCounters {
+  /** Requests of guests without an address that reached the bridge. One that a firewall drops there is never received. */
+  readonly arrived: number;
   readonly received: number;
   readonly sent: number;
   /** Replies that the kernel did not take; the guest asks again. */
@@ -40,14 +42,10 @@ export interface HeardReply {
   readonly message: Uint8Array;
 }
 
-/**
- * Sees DHCP on the bridge before the node's firewall does. It sees neither our own replies nor unicast between two other ports.
- */
-export interface DhcpTap extends Disposable {
-  /** The replies since the last call. */
+/** Ears on the bridge: what is ours is not heard. Unicast replies between two other ports are not either. */
+export interface ReplyTap extends Disposable {
+  /** What came since the last look. */
   hear(): readonly HeardReply[];
-  /** How many requests of guests without an address have arrived since the last call. */
-  countRequests(): number;
   /** Broadcasts what `message` makes of the bridge's own MAC, as a guest without an address. */
   ask(message: (mac: Mac) => Uint8Array): void;
 }

@@ -1,7 +1,7 @@
 // Task: notices that guests' DHCP requests reach the bridge and not the DHCP socket, and says which firewall drops them.
 
 import { type Blocked, describeDrop, remedyFor } from "#broker/firewall/paths.ts";
-import type { DhcpSocket, DhcpTap } from "#broker/dhcp/socket-port.ts";
+import type { DhcpSocket } from "#broker/dhcp/socket-port.ts";
 import { type KeeperTimer, createKeeper } from "#broker/keeper.ts";
 import type { Task } from "#broker/task.ts";
 import type { Health } from "#broker/telemetry/health.ts";
@@ -18,7 +18,6 @@ const ABOUT = "lost DHCP requests";
 export interface LostRequestsOptions {
   readonly bridge: string;
   readonly socket: Pick<DhcpSocket, "counters">;
-  readonly tap: Pick<DhcpTap, "countRequests">;
   /** The rule that drops them, as far as it can be told. */
   readonly findBlocked: () => Promise<Blocked | undefined>;
   readonly health: Pick<Health, "warn" | "clear">;
@@ -27,15 +26,15 @@ export interface LostRequestsOptions {
 }
 
 export function createLostRequests(options: LostRequestsOptions, timer?: KeeperTimer): Task {
-  const { bridge, socket, tap, findBlocked, health, log, trouble } = options;
+  const { bridge, socket, findBlocked, health, log, trouble } = options;
   let before = socket.counters();
   /** Some have arrived, and none was received since. */
   let missing = false;
   let told = "";
 
   async function look(): Promise<number> {
-    const arrived = tap.countRequests() > 0;
     const counters = socket.counters();
+    const arrived = counters.arrived > before.arrived;
     const received = counters.received > before.received;
     before = counters;
     if (received) clear();

@@ -6,7 +6,7 @@ import type { Clock } from "#core/ports.ts";
 import { MINUTE, type Millis, SECOND } from "#core/time.ts";
 import { problemOf } from "#core/problems/table.ts";
 import { type OtherServer, otherServer, probe } from "#broker/dhcp/rogue.ts";
-import type { DhcpTap } from "#broker/dhcp/socket-port.ts";
+import type { ReplyTap } from "#broker/dhcp/socket-port.ts";
 import type { Health, ProblemReport } from "#broker/telemetry/health.ts";
 import type { Task } from "#broker/task.ts";
 import { createKeeper } from "#broker/keeper.ts";
@@ -27,7 +27,7 @@ export interface RogueServer extends OtherServer {
   readonly port: string;
 }
 export interface RogueWatchOptions {
-  readonly tap: Pick<DhcpTap, "hear" | "ask">;
+  readonly tap: ReplyTap;
   readonly now: () => Millis;
   readonly random: () => number;
   readonly portOf: (mac: Mac) => string;
@@ -89,7 +89,7 @@ export function createRogueWatch(options: RogueWatchOptions): RogueWatch {
 
 /** The watch as the broker runs it: what it finds is an event, and a warning as long as it is there. */
 export function rogueWatchOf(options: {
-  readonly tap: RogueWatchOptions["tap"];
+  readonly tap: ReplyTap;
   readonly clock: Clock;
   readonly telemetry: Pick<Telemetry, "record">;
   readonly health: Pick<Health, "warn" | "clear">;

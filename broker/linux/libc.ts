@@ -21,6 +21,7 @@ export const socketOptions = {
   attachFilter: [SOL_SOCKET, 26],
   sendBufferForce: [SOL_SOCKET, 32],
   receiveBufferForce: [SOL_SOCKET, 33],
+  packetStatistics: [SOL_PACKET, 6],
   ignoreOutgoing: [SOL_PACKET, 23],
   listenToAllNamespaces: [SOL_NETLINK, 8],
   strictRequests: [SOL_NETLINK, 12],

@@ -10,7 +10,7 @@ import type { Keeper } from "#broker/keeper.ts";
 import { interfaceIndex } from "#broker/linux/libc.ts";
 import { blockedPaths } from "#broker/linux/packet-filters.ts";
 import { openDhcpSocket } from "#broker/linux/packets/dhcp-socket.ts";
-import { openDhcpTap } from "#broker/linux/packets/dhcp-tap.ts";
+import { openReplyTap } from "#broker/linux/packets/reply-tap.ts";
 import { openPortMtus } from "#broker/linux/port-mtu.ts";
 import { type FollowedDhcpSettings, followDhcpSettings } from "#broker/setup/dhcp-settings.ts";
 import { gatewayOf } from "#broker/setup/node-pool.ts";
@@ -74,7 +74,7 @@ export async function openDhcp(host: Host, network: Network, leasing: VmLeasing)
     onEvent: (event) => telemetry.record(event),
   });
   settings.onChange((changed) => server.configure(changed));
-  const tap = opened.use(openDhcpTap(bridge, () => socket.link ?? interfaceIndex(bridge)));
+  const tap = opened.use(openReplyTap(bridge));
   const rogues = rogueWatchOf({ tap, clock, telemetry, health, seenOn: guards.seenOn, trouble });
   const keeper = createDhcpKeeper({
     socket,
@@ -85,7 +85,6 @@ export async function openDhcp(host: Host, network: Network, leasing: VmLeasing)
   const lost = createLostRequests({
     bridge,
     socket,
-    tap,
     findBlocked: async () => (await blockedPaths([dhcpRequest(bridge)], true))[0],
     health,
     log: telemetry.log,

@@ -16,18 +16,11 @@ async function warningsAfter(
   const timer = manualTimer();
   const stop = new AbortController();
   const health = new Health();
-  let waiting = 0;
-  const countRequests = () => {
-    const count = waiting;
-    waiting = 0;
-    return count;
-  };
-  const counters = { received: 0, sent: 0, unsent: 0, reopened: 0 };
+  const counters = { arrived: 0, received: 0, sent: 0, unsent: 0, reopened: 0 };
   const task = createLostRequests(
     {
       bridge: "cni0",
       socket: { counters: () => ({ ...counters }) },
-      tap: { countRequests },
       findBlocked: async () => undefined,
       health,
       log: { warn: () => undefined },
@@ -39,7 +32,7 @@ async function warningsAfter(
   await timer.pass(SECOND);
   const warnings: string[][] = [];
   for (const { arrived, received } of steps) {
-    waiting += arrived;
+    counters.arrived += arrived;
     counters.received += received;
     await timer.pass(10 * SECOND);
     warnings.push(health.warnings());

@@ -49,6 +49,7 @@ function watch() {
     tap: {
       hear: () => heard.splice(0),
       ask: (message) => void asked.push(message(BRIDGE)),
+      [Symbol.dispose]: () => undefined,
     },
     now: () => clock.at,
     random: () => 0.5,

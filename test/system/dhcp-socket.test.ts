@@ -37,7 +37,7 @@ describe("the kernel's filter", () => {
       received: { discover: 1 },
       sent: { offer: 1, nak: 0 },
       dropped: {},
-      socket: { received: 1, sent: 1, unsent: 0 },
+      socket: { arrived: 1, received: 1, sent: 1, unsent: 0 },
     });
   });
 

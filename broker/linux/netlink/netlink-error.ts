@@ -33,7 +33,6 @@ export const errno = {
   noProtocol: 93,
   notSupported: 95,
   noAddress: 99,
-  networkDown: 100,
   networkUnreachable: 101,
   noBuffer: 105,
   hostUnreachable: 113,

@@ -5,6 +5,8 @@ import { HEADER_BYTES, messageType, uint32 } from "#broker/linux/netlink/netlink
 
 /** Before the offset of an instruction: counts from the frame's first byte (SKF_LL_OFF). */
 const FROM_FRAME = -0x200000;
+/** Loads the protocol of the frame (SKF_AD_PROTOCOL). */
+const FRAME_PROTOCOL = -0x1000;
 const ETHERTYPE_IPV4 = 0x0800;
 const UDP_HEADER = 8;
 /** Without options (RFC 791 3.1). */
@@ -37,8 +39,6 @@ const CHADDR = 28;
 export const LONGEST_REQUEST = 4_096;
 /** Bytes that an accepted datagram may have; all of it. */
 const WHOLE = 0xffff;
-/** Bytes of a request that {@link tapFilter} passes. Every reply is longer. */
-export const COUNTED_BYTES = 1;
 
 const LOAD_WORD = 0x20;
 const LOAD_HALF = 0x28;
@@ -54,7 +54,7 @@ const COPY_TO_X = 0x07;
 const RETURN = 0x06;
 const INSTRUCTION_SIZE = 8;
 
-type Label = "next" | "accept" | "drop" | "own-mac" | "neighbour" | "reply";
+type Label = "next" | "accept" | "drop" | "own-mac" | "neighbour";
 interface Instruction {
   readonly label?: Label;
   readonly code: number;
@@ -69,36 +69,25 @@ interface Instruction {
  * {@link LONGEST_REQUEST}. A load behind the datagram's end drops it.
  * The result is an array of `struct sock_filter`.
  */
-export const filterProgram = (allowRelay: boolean): Uint8Array =>
-  assemble([...requests(0, allowRelay), ...VERDICTS]);
+export const filterProgram = (allowRelay: boolean): Uint8Array => assemble(requests(0, allowRelay));
 
 /**
- * For a packet socket whose data begins with the Ethernet header. With `withReplies`, it passes datagrams from port 67 to port 68
- * whole. It passes {@link COUNTED_BYTES} of each request that the DHCP socket would accept from a guest without an address. Other
- * requests may be for a server behind this node.
+ * The same where the data begins with the IP header, on a packet socket; only for requests of guests without an address. Others may
+ * be for another server, behind this node.
  */
-export const tapFilter = (withReplies: boolean): Uint8Array =>
-  assemble([
-    ...only(LOAD_HALF, ETHERTYPE, ETHERTYPE_IPV4),
-    ...only(LOAD_BYTE, ETHERNET_HEADER + PROTOCOL, UDP),
-    { code: LOAD_HALF, k: ETHERNET_HEADER + FRAGMENT },
-    { code: JUMP_IF_SET, k: IN_PIECES, yes: "drop" },
-    { code: IP_HEADER_LENGTH_TO_X, k: ETHERNET_HEADER },
-    { code: LOAD_WORD_AFTER_X, k: ETHERNET_HEADER },
-    {
-      code: JUMP_IF_EQUAL,
-      k: SERVER_PORT * 0x10000 + CLIENT_PORT,
-      yes: withReplies ? "reply" : "drop",
-    },
-    ...only(LOAD_WORD, ETHERNET_HEADER + SOURCE, 0),
-    ...only(LOAD_WORD, ETHERNET_HEADER + DESTINATION, EVERYBODY),
-    ...only(LOAD_BYTE, ETHERNET_HEADER, PLAIN_IP),
-    ...only(LOAD_HALF, ETHERNET_HEADER + IP_HEADER + 2, SERVER_PORT),
-    ...requests(ETHERNET_HEADER + IP_HEADER, false),
-    { code: RETURN, k: COUNTED_BYTES },
-    { code: RETURN, k: WHOLE, label: "reply" },
-    { code: RETURN, k: 0, label: "drop" },
+export function newcomersFilter(): Uint8Array {
+  return assemble([
+    ...only(LOAD_HALF, FRAME_PROTOCOL, ETHERTYPE_IPV4),
+    ...only(LOAD_BYTE, 0, PLAIN_IP),
+    { code: LOAD_HALF, k: FRAGMENT },
+    { code: JUMP_IF_SET, k: IN_PIECES, yes: "drop", no: "next" },
+    ...only(LOAD_BYTE, PROTOCOL, UDP),
+    ...only(LOAD_WORD, SOURCE, 0),
+    ...only(LOAD_WORD, DESTINATION, EVERYBODY),
+    ...only(LOAD_HALF, IP_HEADER + 2, SERVER_PORT),
+    ...requests(IP_HEADER, false),
   ]);
+}
 
 /** For a packet socket whose data begins with the Ethernet header. */
 export const arpRepliesFilter = (): Uint8Array =>
@@ -116,6 +105,18 @@ export const neighbourAdvertisementsFilter = (): Uint8Array =>
   assemble([
     ...only(LOAD_BYTE, ETHERNET_HEADER + IPV6_NEXT_HEADER, ICMPV6),
     ...only(LOAD_BYTE, ETHERNET_HEADER + IPV6_HEADER, NEIGHBOUR_ADVERTISEMENT),
+    ...VERDICTS,
+  ]);
+
+/** For the same kind of socket: whole UDP datagrams of IPv4 from port 67 to port 68. */
+export const serverRepliesFilter = (): Uint8Array =>
+  assemble([
+    ...only(LOAD_HALF, ETHERTYPE, ETHERTYPE_IPV4),
+    ...only(LOAD_BYTE, ETHERNET_HEADER + PROTOCOL, UDP),
+    { code: LOAD_HALF, k: ETHERNET_HEADER + FRAGMENT },
+    { code: JUMP_IF_SET, k: IN_PIECES, yes: "drop" },
+    { code: IP_HEADER_LENGTH_TO_X, k: ETHERNET_HEADER },
+    ...only(LOAD_WORD_AFTER_X, ETHERNET_HEADER, SERVER_PORT * 0x10000 + CLIENT_PORT),
     ...VERDICTS,
   ]);
 
@@ -146,7 +147,7 @@ const VERDICTS: readonly Instruction[] = [
   { code: RETURN, k: 0, label: "drop" },
 ];
 
-/** A valid request goes on to the next instruction. `start`: where the UDP header begins. */
+/** `start`: where the UDP header begins. */
 function requests(start: number, allowRelay: boolean): readonly Instruction[] {
   const message = start + UDP_HEADER;
   const word = (k: number): Instruction => ({ code: LOAD_WORD, k });
@@ -166,6 +167,7 @@ function requests(start: number, allowRelay: boolean): readonly Instruction[] {
     toX,
     half(message + CHADDR + 4),
     sameAsX,
+    ...VERDICTS,
   ];
 }
 

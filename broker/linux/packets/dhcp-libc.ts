@@ -15,6 +15,7 @@ import {
   interfaceIndex,
   socketCalls,
   tryAttachFilter,
+  tryGetOption,
   trySetOption,
 } from "#broker/linux/libc.ts";
 import { lastErrno } from "#io/libc-call.ts";
@@ -69,6 +70,13 @@ export function bindToArrivals(fd: number, link: number, what: string): void {
 /** Lets the socket get what the program (an array of `struct sock_filter`) lets pass. */
 export function attachFilter(fd: number, program: Uint8Array): void {
   checked(tryAttachFilter(fd, program), "set attachFilter on the DHCP socket");
+}
+
+/** Packets that a packet socket was to get since this was asked last, whether or not it had room for them (packet(7)). */
+export function packetsSince(fd: number): number {
+  const statistics = Buffer.alloc(8);
+  checked(tryGetOption(fd, "packetStatistics", statistics), "count packets");
+  return statistics.readUInt32LE(0);
 }
 
 export function bindSocket(fd: number, address: Buffer, what: string): void {

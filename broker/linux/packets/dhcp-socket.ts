@@ -18,6 +18,7 @@ import { type Flow, writeDatagram } from "./ip-datagram.ts";
 import { AF_INET, int32, interfaceIndex } from "#broker/linux/libc.ts";
 import { PacketInbox } from "./packet-inbox.ts";
 import { PacketOutbox } from "./packet-outbox.ts";
+import { type RequestCount, countRequests } from "./request-count.ts";
 
 const SERVER_PORT = 67;
 const CLIENT_PORT = 68;
@@ -58,6 +59,7 @@ interface Opened {
   readonly udp: Socket;
   readonly inbox: PacketInbox;
   readonly outbox: PacketOutbox;
+  readonly arriving: RequestCount;
   readonly link: number | undefined;
 }
 
@@ -78,7 +80,7 @@ class BridgeSocket implements DhcpSocket {
   #flushing = false;
   #turned = false;
   #calls = 0;
-  #totals = { received: 0, sent: 0, unsent: 0, reopened: 0 };
+  #totals = { arrived: 0, received: 0, sent: 0, unsent: 0, reopened: 0 };
 
   constructor(options: DhcpSocketOptions) {
     this.#options = options;
@@ -90,6 +92,7 @@ class BridgeSocket implements DhcpSocket {
     const link = linkIndex(bridge);
     using undo = new DisposableStack();
     const outbox = undo.adopt(new PacketOutbox(link), (one) => one.close());
+    const arriving = undo.adopt(countRequests(link), (one) => one.close());
     const fd = boundTo(bridge, allowRelay);
     const udp = await adopt(fd);
     udp.on("error", trouble);
@@ -102,7 +105,7 @@ class BridgeSocket implements DhcpSocket {
     // One socket is bound by the bridge's index, the other by its name: they may be two bridges if it changed meanwhile.
     const same = interfaceIndex(bridge) === link;
     const inbox = new PacketInbox(fd);
-    this.#opened = { udp, inbox, outbox, link: same ? link : undefined };
+    this.#opened = { udp, inbox, outbox, arriving, link: same ? link : undefined };
     undo.move();
   }
 
@@ -146,6 +149,7 @@ class BridgeSocket implements DhcpSocket {
   counters(): SocketCounters {
     const { sent = 0, unsent = 0 } = this.#opened?.outbox ?? {};
     const totals = this.#totals;
+    totals.arrived += this.#opened?.arriving.since() ?? 0;
     return { ...totals, sent: totals.sent + sent, unsent: totals.unsent + unsent };
   }
 
@@ -199,6 +203,7 @@ class BridgeSocket implements DhcpSocket {
     this.#totals = this.counters();
     this.#opened = undefined;
     opened.outbox.close();
+    opened.arriving.close();
     await new Promise<void>((resolve) => opened.udp.close(() => resolve()));
   }
 }

@@ -6,8 +6,6 @@ import { addressOf } from "#broker/linux/libc.ts";
 export const SLOTS = 64;
 /** struct iovec and struct mmsghdr on 64-bit Linux. */
 export const [VECTOR_SIZE, MESSAGE_SIZE] = [16, 64];
-/** Where struct mmsghdr has the length of a received message. */
-export const LENGTH_OFFSET = 56;
 
 /** The headers point into the other buffers, so all four must live equally long. */
 export type MessageSlots = Readonly<

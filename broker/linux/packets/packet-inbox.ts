@@ -2,13 +2,15 @@
 
 import { ipv4FromUint, type Ip } from "#core/address/address.ts";
 import { receiveMessages } from "./dhcp-libc.ts";
-import { LENGTH_OFFSET, MESSAGE_SIZE, SLOTS, messageSlots } from "./message-slots.ts";
+import { MESSAGE_SIZE, SLOTS, messageSlots } from "./message-slots.ts";
 
 /** Room for the longest datagram there is (RFC 768), so that none comes cut off. Memory only where one was that long. */
 const SLOT_SIZE = 65_536;
 /** struct sockaddr_in. */
 const ADDRESS_SIZE = 16;
 const IP_OFFSET = 4;
+/** In struct mmsghdr. */
+const LENGTH_OFFSET = 56;
 
 /** Not safe for use after the socket was closed. */
 export class PacketInbox {

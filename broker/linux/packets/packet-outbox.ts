@@ -16,7 +16,7 @@ const SLOT_SIZE = 1_536;
 const SEND_BUFFER_BYTES = 8 << 20;
 export const ETHERTYPE_IPV4 = 0x0800;
 /** struct sockaddr_ll. */
-export const LINK_ADDRESS_SIZE = 20;
+const LINK_ADDRESS_SIZE = 20;
 const MAC_OFFSET = 12;
 
 /** Not safe for use after {@link PacketOutbox.close}. */
