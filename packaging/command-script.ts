@@ -2,7 +2,7 @@
 
 // An import statement would read every export, which loads further modules of Node's.
 const { isAscii } = process.getBuiltinModule("node:buffer");
-const { closeSync, existsSync, openSync, readFileSync } = process.getBuiltinModule("node:fs");
+const { closeSync, openSync, readFileSync } = process.getBuiltinModule("node:fs");
 const { createRequire } = process.getBuiltinModule("node:module");
 const { Script } = process.getBuiltinModule("node:vm");
 
@@ -22,17 +22,25 @@ export type ScriptKind = "daemon" | "command";
 export const cacheFile = (bundle: string): string =>
   `${bundle}-${process.version}-${process.arch}.cache`;
 
+/** A cache only saves time. The features must load without it, also when the broker has no descriptor left to open it. */
+function readCache(bundle: string): Buffer | undefined {
+  try {
+    return readFileSync(cacheFile(bundle));
+  } catch {
+    return undefined;
+  }
+}
+
 /** With another Node or other V8 flags, the source is compiled as usual. */
 export function compile(
   bundle: string,
   filename = SCRIPT_NAME,
   file: string | number = bundle,
 ): Compiled {
-  const cache = cacheFile(bundle);
   const source = readFileSync(file);
   return new Script(source.toString(isAscii(source) ? "latin1" : "utf8"), {
     filename,
-    cachedData: existsSync(cache) ? readFileSync(cache) : undefined,
+    cachedData: readCache(bundle),
   });
 }
 
