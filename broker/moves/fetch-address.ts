@@ -39,6 +39,8 @@ export type FetchAddress = (ip: Ip, claim: Claim & { readonly to?: string }) => 
 interface Running {
   readonly done: Outcome;
   isReleased: boolean;
+  /** Its node is dead. The running nodes may take longer to answer than a VM waits for an old node. */
+  isOrphaned?: boolean;
   news?: AbortController;
 }
 
@@ -73,6 +75,7 @@ export function addressFetcher(options: FetchOptions): FetchAddress {
           },
           news: () => (state.news = new AbortController()).signal,
           releaseLimit: claim.follows === undefined ? RELEASE.starting : RELEASE.running,
+          asking: () => void (state.isOrphaned = true),
           began: (step) => void (state.isReleased = step !== "releasing"),
         },
         { ip, to: node, ...claim },
@@ -88,7 +91,9 @@ export function addressFetcher(options: FetchOptions): FetchAddress {
     if (joined === undefined) return unreachable();
     const state = running.get(ip) ?? begin(joined, ip, claim);
     const limit = PATIENCE[isCloud ? "cloud" : "local"];
-    return within(limit, state.done, () => (state.isReleased ? state.done : tooSlow()));
+    return within(limit, state.done, () =>
+      state.isReleased || state.isOrphaned === true ? state.done : tooSlow(),
+    );
   }
 
   return (ip, claim) =>

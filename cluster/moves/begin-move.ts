@@ -27,13 +27,20 @@ export interface MoveOrder extends Claim {
   readonly to: string;
 }
 
+interface Attempt {
+  readonly tries?: number;
+  readonly hasAsked?: boolean;
+  /** Called when nothing else speaks against the move, before the running nodes are asked. */
+  readonly asking?: (() => void) | undefined;
+}
+
 /** True where it has just asked a living node to let go. Throws what stands in the way; nothing has changed then. */
 export async function beginMove(
   central: CentralStore,
   hands: Pick<CloudHands, "look">,
   order: MoveOrder,
   signal: AbortSignal,
-  { tries = TRIES, hasAsked = false } = {},
+  { tries = TRIES, hasAsked = false, asking }: Attempt = {},
 ): Promise<boolean> {
   signal.throwIfAborted();
   const { ip, to } = order;
@@ -53,8 +60,11 @@ export async function beginMove(
   if (from.isOver) await requireChecked(central, ip, { nodes: [from.node] });
   // No other node is asked in such a move.
   if (from.node === to) await refuseWithheld(central, ip, otherHome(seen));
-  if (!hasAsked && restsOnStore(order, seen, from) && (await consultWitnesses(central)))
-    return beginMove(central, hands, order, signal, { tries, hasAsked: true });
+  if (!hasAsked && restsOnStore(order, seen, from)) {
+    asking?.();
+    if (await consultWitnesses(central))
+      return beginMove(central, hands, order, signal, { tries, hasAsked: true });
+  }
   if (isCloud(seen.to.platform)) await refuseCollisionOn(central, to);
   if (isCloud(seen.to.platform)) await checkCloud(hands, ip, [from, seen.to], signal);
   const next = moveBetween(
@@ -74,7 +84,8 @@ export async function beginMove(
   );
   if (outcome.made) return next.step === "releasing" && from.isAlive && !from.isOver;
   // A node took its next step in this moment, or is gone.
-  if (tries > 1) return beginMove(central, hands, order, signal, { tries: tries - 1, hasAsked });
+  if (tries > 1)
+    return beginMove(central, hands, order, signal, { tries: tries - 1, hasAsked, asking });
   throw new BrokerError("stale-call", `${ip} or ${to} kept changing during the command`, {
     hint: "run the same command again",
   });

@@ -33,6 +33,8 @@ export interface MoveOptions extends CloudPart {
   readonly news?: () => AbortSignal;
   /** How long the node that has the address may take to let go. */
   readonly releaseLimit?: Millis;
+  /** Told before the running nodes are asked whether the store was restored. */
+  readonly asking?: () => void;
   /** Told of each step that begins. */
   readonly began: (step: Move["step"], move: Move) => void;
 }
@@ -42,7 +44,8 @@ export interface MoveOptions extends CloudPart {
  */
 export async function moveAddress(options: MoveOptions, order: MoveOrder): Promise<void> {
   const news = options.news?.();
-  const isAsked = await beginMove(options.central, options.hands, order, options.signal);
+  const { central, hands, signal, asking } = options;
+  const isAsked = await beginMove(central, hands, order, signal, { asking });
   if (isAsked && news !== undefined) await rest(options, news);
   await finishMove(options, order);
 }

@@ -1,17 +1,20 @@
 // In a cloud too, the VMs of a node that is off keep their addresses.
 
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { ip } from "#core/address/address.ts";
 import { prefixOf, singlePrefix } from "#core/address/prefix.ts";
 import { chooseSubnet } from "#core/cluster/choose-subnet.ts";
 import { USUAL_THRESHOLDS } from "#core/cluster/reclaim-rules.ts";
 import type { Claim } from "#core/decide/keep-address.ts";
+import { addressFetcher } from "#broker/moves/fetch-address.ts";
 import { forgetNode, planForgetting } from "#cluster/forget-node.ts";
 import { moveAddress } from "#cluster/moves/make-move.ts";
 import { readOrphans } from "#cluster/moves/orphans.ts";
 import { newStep } from "#cluster/reclaim/saga-record.ts";
 import { Transitions } from "#cluster/reclaim/transitions.ts";
+import { answerText } from "#cluster/witnesses.ts";
 import { put } from "#test/kit/central-client.ts";
+import { joinAs } from "#test/kit/join-as.ts";
 import {
   ADDRESS,
   GUEST,
@@ -25,6 +28,7 @@ import {
   ledgerOf,
 } from "#test/kit/moving-guest.ts";
 import type { MovingWorld } from "#test/kit/moving-world.ts";
+import { waitFor } from "#test/kit/wait-for.ts";
 
 const signal = new AbortController().signal;
 
@@ -75,6 +79,33 @@ test.each([
   await expect(claim(world, THREE, named)).rejects.toThrow("is not reserved");
   expect(world.holders(ADDRESS).routed).toEqual(at(TWO).routed);
   expect(ledgerOf(world, TWO)?.lease(ADDRESS)).toMatchObject({ mac: GUEST, until: UNTIL });
+});
+
+test("a dead node's VM waits for its address while a running node is slow to answer", async () => {
+  await using world = await withDeadNode();
+  const { store, keys } = world;
+  await forget(world);
+  await joinAs(world, { node: "slow", subnet: "10.1.9.0/24", features: ["answers"] });
+  const fetch = addressFetcher({
+    node: TWO,
+    isCloud: false,
+    joined: () => ({ central: world, ended: signal }),
+    openHands: () => ({ ...world.hands, [Symbol.dispose]: () => undefined }),
+    now: () => 0,
+  });
+  // The last timer that the call starts is the time limit of the VM.
+  const timers = vi.spyOn(globalThis, "setTimeout");
+  onTestFinished(() => timers.mockRestore());
+  const fetched = fetch(ADDRESS, { wakes: "db", wakesAs: GUEST });
+  const [endPatience] = timers.mock.lastCall!;
+  timers.mockRestore();
+  const question = await waitFor(async () => (await store.get([keys.question]))[0], {
+    what: "the question",
+  });
+  endPatience();
+  await put(store, keys.answer("slow"), answerText(question.revision, true, []));
+  expect(await fetched).toBeUndefined();
+  expect(ledgerOf(world, TWO)?.lease(ADDRESS)).toMatchObject({ mac: GUEST });
 });
 
 test("a lease that has ended keeps nothing", async () => {
