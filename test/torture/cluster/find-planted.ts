@@ -27,7 +27,7 @@ const THROWN = /^\w*Error: /;
 const { values } = parseArgs({
   options: {
     /** No round begins after this time, and the bug counts as missed. */
-    minutes: { type: "string", default: "3" },
+    minutes: { type: "string", default: "5" },
     only: { type: "string", default: "" },
     /** Bugs that are looked for at the same time. */
     jobs: { type: "string", default: "2" },

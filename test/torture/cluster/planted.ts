@@ -103,7 +103,7 @@ export const plantedInCluster: readonly PlantedInCluster[] = [
   {
     bug: "the brake is off by one",
     // The brake also holds when half of the nodes are silent.
-    nodes: 5,
+    nodes: 6,
     troubles: ["two machines die"],
     reportedAs: /nodes were silent together/,
     edits: [edit("core/cluster/brake.ts", "silent >= 2", "silent > 2")],
