@@ -221,6 +221,7 @@ async function wasTaken(store: Store, keys: Keys, own: Block): Promise<boolean> 
 /** The subnet that the node would be given now. Changes nothing; throws as {@link register} does. */
 export async function foresee(store: Store, keys: Keys, candidate: Candidate): Promise<Prefix> {
   const { view, isRecovering } = await look(store, keys, candidate);
+  if (isNewMachine(candidate, view)) await refuseLostName({ store, keys }, candidate.node);
   // A block that a machine serves may be recorded by the time that the wait ends.
   const asking = isRecovering ? { ...candidate, isServed: undefined } : candidate;
   return (await admitUnserved(asking, view)).subnet;

@@ -100,7 +100,13 @@ export async function hasAnswers(central: Central, question: Question): Promise<
     return false;
   if (unexplainedOwners(answers, []).length === 0) return true;
   const [marker] = await store.get([keys.rollback]);
-  const owners = unexplainedOwners(answers, (await readRollCall(central)).withheld);
+  const unexplained = unexplainedOwners(answers, (await readRollCall(central)).withheld);
+  // A running node of an earlier release never answers, and writes its lost blocks back by itself.
+  const sessions =
+    unexplained.length === 0
+      ? []
+      : await store.get(unexplained.slice(0, MAX_PAGE).map(keys.sessions));
+  const owners = unexplained.filter((node, at) => !sessions[at] || running.includes(node));
   if (owners.length === 0) return true;
   const unchanged = { key: keys.rollback, is: marker?.revision ?? "absent" } as const;
   const value = await markerText(central, owners);
