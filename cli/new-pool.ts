@@ -36,10 +36,14 @@ export async function planInCluster<Plan>(
 ): Promise<Plan> {
   const warn = (text: string): void => context.terminal.err(`warning: ${text}\n`);
   const link = nic === undefined ? undefined : { nic, warn };
+  const onWaiting = (ips: readonly string[]): void =>
+    warn(
+      `taking this subnet ends the wait of a forgotten node's addresses, which can then go to other VMs: ${listFirst(ips, MAX_NAMED)}`,
+    );
   if (!options.dryRun) await makeStateFolder(config.stateDir);
   const { planWithSubnet } = await import("#broker/offline/cluster-subnet.ts");
   return context.terminal.progress("asking the cluster for the subnet", () =>
-    planWithSubnet(config, { ...options, link, open: () => context.store(config) }),
+    planWithSubnet(config, { ...options, link, onWaiting, open: () => context.store(config) }),
   );
 }
 

@@ -2,7 +2,14 @@
 
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { type Prefix, formatPrefix, overlaps, parsePrefix } from "#core/address/prefix.ts";
+import type { Ip } from "#core/address/address.ts";
+import {
+  type Prefix,
+  containsIp,
+  formatPrefix,
+  overlaps,
+  parsePrefix,
+} from "#core/address/prefix.ts";
 import { isSame } from "#core/cluster/move.ts";
 import { BrokerError } from "#core/errors.ts";
 import { isCloud } from "#core/platforms.ts";
@@ -11,6 +18,7 @@ import { clusterPrefixOf } from "#cluster/ipv6-prefix.ts";
 import type { ClusterConfig } from "#cluster/records.ts";
 import { freeBlocks } from "#cluster/growth/further-blocks.ts";
 import { machineOf } from "#cluster/machine-record.ts";
+import { readOrphans } from "#cluster/moves/orphans.ts";
 import { sendHome, straysOf } from "#cluster/moves/send-home.ts";
 import { type Single, singlesIn } from "#cluster/moves/singles.ts";
 import { readSetup } from "#cluster/takeover/stored-setup.ts";
@@ -34,6 +42,8 @@ export interface ClusterSubnetOptions<Plan> {
   readonly dryRun: boolean;
   /** Where to ask whether another machine serves the subnet. Undefined in a cloud. */
   readonly link?: Pick<LinkChoice, "nic" | "warn"> | undefined;
+  /** Gets the subnet's addresses that wait for a forgotten node's VMs, if there are any. Taking the subnet ends their wait. */
+  readonly onWaiting: (ips: readonly Ip[]) => void;
   /** What is to be done with a subnet; throws when it cannot be. `ipv6Prefix`: the cluster's, if it has one. */
   readonly plan: (subnet: string, ipv6Prefix?: string) => Plan;
   /** Takes the subnet's addresses that live on other nodes out of the plan. Without it, such a subnet is refused. */
@@ -97,7 +107,7 @@ export async function freeFurther(
 /** Makes the plan with the subnet that the node has from now on; with `dryRun`, with the one that it would get. */
 export async function planWithSubnet<Plan>(
   config: Config,
-  { open, dryRun, link, plan, leaveOut }: ClusterSubnetOptions<Plan>,
+  { open, dryRun, link, onWaiting, plan, leaveOut }: ClusterSubnetOptions<Plan>,
 ): Promise<Plan> {
   const central = await open();
   await using _store = central.store;
@@ -119,6 +129,8 @@ export async function planWithSubnet<Plan>(
     return leaveOut === undefined ? whole : leaveOut(whole, await singlesIn(central, subnet));
   }
   const foreseen = await planFor(likely);
+  const waiting = [...(await readOrphans(central)).keys()].filter((ip) => containsIp(likely, ip));
+  if (waiting.length > 0) onWaiting(waiting);
   if (dryRun) return foreseen;
   using _held = lockProvisioning(config);
   // Once the subnet is taken, no further address can leave it without this node.
