@@ -19,6 +19,6 @@ test("the broker reaches broker/cluster only by dynamic imports", async () => {
   for (const file of loaded)
     for (const { path, kind } of metafile.inputs[file]?.imports ?? [])
       if (kind === "import-statement") loaded.add(path);
-  expect(loaded).toContain("broker/addresses/attach.ts");
+  expect(loaded).toContain("broker/addresses/block-remover.ts");
   expect([...loaded].filter((file) => file.startsWith("broker/cluster/"))).toEqual([]);
 });
