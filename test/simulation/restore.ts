@@ -9,7 +9,7 @@ import { MEMBER_FILE, readEpoch } from "#state/member-file.ts";
 import { command, forget } from "./commands.ts";
 import { files } from "./edges.ts";
 import type { Machine } from "./machine.ts";
-import { ownerInStore } from "./rules.ts";
+import { holderInStore, ownerInStore } from "./rules.ts";
 import type { Snapshot } from "./store.ts";
 import { sleep, time } from "./time.ts";
 import { ADDRESSES, type World } from "./world.ts";
@@ -37,11 +37,17 @@ async function isInUseAgain(world: World, node: string, epoch: number): Promise<
 
 /** Restores the backup. Returns each address whose owner the store has lost, with the nodes that know that owner. */
 function goBack(world: World, backup: Snapshot) {
+  const before = new Map(ADDRESSES.map((ip) => [ip, holderInStore(world, ip)]));
   world.store.restore(backup);
+  /** The backup may give the address to a forgotten machine of the same name. */
+  function isLost(ip: Ip, { name }: Machine): boolean {
+    const [was, is] = [before.get(ip), holderInStore(world, ip)];
+    return is?.node !== name || (was?.node === name && was.epoch > is.epoch);
+  }
   return ADDRESSES.flatMap((ip) =>
     world
       .nodes()
-      .filter((node) => node.has(ip) && ownerInStore(world, ip) !== node.name)
+      .filter((node) => node.has(ip) && isLost(ip, node))
       .map((owner) => {
         const knows = (node: Machine) =>
           routeOf(node, ip) === owner.name && time.now - node.routesSince > WRITTEN;

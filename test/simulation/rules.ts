@@ -23,9 +23,13 @@ export function duplicateIn(world: World): string | undefined {
   return undefined;
 }
 
-export function ownerInStore({ store }: World, ip: Ip): string | undefined {
+export const ownerInStore = (world: World, ip: Ip): string | undefined =>
+  holderInStore(world, ip)?.node;
+
+/** The same with the epoch, which tells two machines of one name apart. */
+export function holderInStore({ store }: World, ip: Ip) {
   const entries = keys.around(ip).map((key) => store.get(key));
-  return valueIn(entries.findLast(Boolean), readBlock)?.node;
+  return valueIn(entries.findLast(Boolean), readBlock);
 }
 
 /** Empty once the cluster has recovered. */
