@@ -2,8 +2,7 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, openSync } from "node:fs";
-import { writeFile } from "node:fs/promises";
+import { closeSync, openSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import koffi from "koffi";
 import { type Pod, addPod, callNetwork } from "#test/e2e/runtime.ts";
@@ -214,7 +213,8 @@ ip route add default via "$router"
 set -- $staticroutes
 while [ $# -gt 1 ]; do ip route replace "$1" via "$2"; shift 2; done
 `;
-  await writeFile(script, text, { mode: 0o755 });
+  // A child that is forked while the file is open would make it busy, so that udhcpc could not run it.
+  writeFileSync(script, text, { mode: 0o755 });
   await runUdhcpc(
     node.namespace,
     guest,

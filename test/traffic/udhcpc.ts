@@ -20,7 +20,8 @@ export async function runUdhcpc(
     isSlow ? [node, guest].map((namespace) => namespace.attempt(["sh", "-c", CAPTURE])) : [],
   );
   const { code, stderr } = await client;
-  if (code === 0) return;
+  // udhcpc exits with 0 although its script has failed.
+  if (code === 0 && !/^(?!udhcpc: )./m.test(stderr)) return;
   const packets = isSlow
     ? `\nOn the node:\n${atNode?.stdout}\nIn the guest:\n${atGuest?.stdout}`
     : "";
