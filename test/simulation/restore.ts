@@ -99,7 +99,10 @@ export async function restoreUnnoticed(
     return broker !== undefined && state?.includes(`"${instance}"`) === true;
   }
   const isHealthy = (node: Machine) =>
-    isMember(node) && node.path.delay < 100 && node.process.writesLeft === Infinity;
+    isMember(node) &&
+    node.path.delay < 100 &&
+    node.path.answersToLose === 0 &&
+    node.process.writesLeft === Infinity;
   const unwitnessed = lost.filter(({ ip, witnesses }) => {
     // Such a node was cut off from before the change until the restore, and may vouch for the store.
     const isMissed = members.some((node) => !witnesses.includes(node));

@@ -58,6 +58,9 @@ function* vmFaults({ vms }: World) {
 function* copyFaults(world: World) {
   for (const node of world.nodes())
     for (const { ip, mac } of node.leases()) {
+      // A restore lost the move that the node had begun to release. The operator brings the address home, with this lease.
+      const isReported = node.broker?.health.warnings().some((text) => text.includes(ip));
+      if (!node.has(ip) && isReported === true) continue;
       const copy = valueIn(world.store.get(keys.pool(ip)), readAddress);
       if (copy?.node !== node.name || copy.mac !== mac || copy.state !== "leased")
         yield `the store lacks the lease of ${ip} on ${node.name}`;
