@@ -58,6 +58,10 @@ export async function beginMove(
   if (from.isOver && orphan?.vm?.reservation !== undefined) requireRecords(ip, seen.to);
   requireSamePolicy(ip, seen, orphan, seen.to);
   if (from.isOver) await requireChecked(central, ip, { nodes: [from.node] });
+  // The new record would be younger than a restore, although its earlier target may have taken the address.
+  const { move, revision } = seen;
+  if (!isClaimed(order) && move !== undefined && revision !== undefined)
+    await requireChecked(central, ip, { begun: { move, revision } });
   // No other node is asked in such a move.
   if (from.node === to) await refuseWithheld(central, ip, otherHome(seen));
   if (!hasAsked && restsOnStore(order, seen, from)) {

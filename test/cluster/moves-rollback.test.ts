@@ -72,6 +72,19 @@ test("the address does not arrive a second time", async () => {
   await expect(requireChecked(world, ADDRESS)).resolves.toBeUndefined();
 });
 
+test("a restored move does not get another target", async () => {
+  await using world = await begin();
+  const restore = await acceptedThenMovedOn(world);
+  await restore();
+  await world.nodes[0]!.start();
+  await world.nodes[0]!.lookTwice();
+  const record = async () => (await world.store.get([world.keys.moves(ADDRESS)]))[0]?.value;
+  const before = await record();
+  await expect(world.move(ADDRESS, ONE)).rejects.toThrow(`${THREE} may serve ${ADDRESS}`);
+  expect(await record()).toBe(before);
+  expect(world.holders(ADDRESS)).toEqual(at(THREE));
+});
+
 test("a new move by a node that saw none of the lost ones does not hide the loss", async () => {
   await using world = await begin();
   const restore = await acceptedThenMovedOn(world);
