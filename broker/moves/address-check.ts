@@ -1,13 +1,15 @@
 // Compares the node's moved addresses with the store: after each registration, after a conflict and after a restore.
 
 import type { Ip } from "#core/address/address.ts";
-import { isHome } from "#core/holdings/holdings.ts";
+import { hasAddress, isHome } from "#core/holdings/holdings.ts";
 import { isCloud } from "#core/platforms.ts";
-import { isOfPool } from "#core/space/pool.ts";
+import { NODE_POOL, isOfPool } from "#core/space/pool.ts";
 import type { CentralStore } from "#cluster/central-store.ts";
+import { seeAddress } from "#cluster/moves/move-view.ts";
 import { readBlock, valueIn } from "#cluster/records.ts";
 import type { Member } from "#cluster/registration.ts";
 import { MAX_PAGE } from "#cluster/store.ts";
+import type { PoolFile } from "#state/pool-file.ts";
 import { holdingsOf } from "#state/pool-holdings.ts";
 import type { AddressStepOptions } from "./address-steps.ts";
 import type { AddressSteps } from "./take-action.ts";
@@ -102,10 +104,31 @@ export class AddressCheck {
       macOf: (ip) => leasing.ledger.lease(ip)?.mac,
     });
     for (const ip of lost) await this.#steps.drop(ip);
+    await this.#dropLeftovers(central, file);
     for (const ip of missing) await fetchMissing(central, own, ip);
     this.#hasCompared = true;
     await compared?.();
     this.#setMissing([...missing]);
+  }
+
+  /**
+   * A broker that dies in a move can keep the lease of an address that its pool lacks. The move ends that lease, unless a restore
+   * has lost the move. The lease of a running VM stays, as after any change of pool.json.
+   */
+  async #dropLeftovers(central: CentralStore, file: PoolFile): Promise<void> {
+    const { leasing, node } = this.#options;
+    const holdings = holdingsOf(file);
+    const leftovers = [...leasing.ledger.leases()]
+      .filter(
+        ({ state, pool, owner }) =>
+          state === "leased" && pool === NODE_POOL && owner?.kind === "guest",
+      )
+      .filter(({ ip }) => !hasAddress(holdings, ip) && !this.#isInUse(ip));
+    for (const { ip } of leftovers.slice(0, MAX_PAGE)) {
+      const { from, move } = await seeAddress(central, ip, node);
+      const parties = [from, move?.from, move?.to].map((party) => party?.node);
+      if (from !== undefined && !parties.includes(node)) await this.#steps.drop(ip);
+    }
   }
 
   /** A pool.json whose VM runs here is no old copy. */

@@ -86,6 +86,14 @@ test("an address that has gone home to a silent node cannot be moved to its earl
   expect(output).not.toContain("move succeeded");
 });
 
+test.for([
+  ["a lease ends if a restore has lost the move that took its address", "lost-release"],
+  ["a restored move is not sent back while its target is off", "restored-move-sent-back"],
+])("%s", async ([, name]) => {
+  const plan = `${import.meta.dirname}/plans/${name}.json`;
+  expect(await simulate(program, "--plan", plan, "--shrink", "0")).toMatch(/^passed/m);
+});
+
 test("a check that the backup contains does not count for a later restore", async () => {
   const output = await replay(program, [
     ["power fails", 3],
