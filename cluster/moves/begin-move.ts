@@ -16,7 +16,7 @@ import { leavingChanges } from "./move-record.ts";
 import { type SeenAddress, type SeenParty, seeAddress } from "./move-view.ts";
 import { moveBetween } from "./new-move.ts";
 import type { Orphan } from "./orphans.ts";
-import { refuseWithheld, requireChecked } from "./rollback.ts";
+import { isBeforeRestore, refuseWithheld, requireChecked } from "./rollback.ts";
 
 /** Each looks at everything anew. */
 const TRIES = 8;
@@ -58,10 +58,7 @@ export async function beginMove(
   if (from.isOver && orphan?.vm?.reservation !== undefined) requireRecords(ip, seen.to);
   requireSamePolicy(ip, seen, orphan, seen.to);
   if (from.isOver) await requireChecked(central, ip, { nodes: [from.node] });
-  // The new record would be younger than a restore, although its earlier target may have taken the address.
-  const { move, revision } = seen;
-  if (!isClaimed(order) && move !== undefined && revision !== undefined)
-    await requireChecked(central, ip, { begun: { move, revision } });
+  if (!isClaimed(order)) await refuseTurnAfterRestore(central, order, seen);
   // No other node is asked in such a move.
   if (from.node === to) await refuseWithheld(central, ip, otherHome(seen));
   if (!hasAsked && restsOnStore(order, seen, from)) {
@@ -93,6 +90,22 @@ export async function beginMove(
   throw new BrokerError("stale-call", `${ip} or ${to} kept changing during the command`, {
     hint: "run the same command again",
   });
+}
+
+/** A restored move may have gone further than its record says. A new record would hide that it is older than the restore. */
+async function refuseTurnAfterRestore(
+  central: CentralStore,
+  { ip, to }: MoveOrder,
+  seen: SeenAddress,
+): Promise<void> {
+  const { move, revision, underWay } = seen;
+  if (move === undefined || revision === undefined) return;
+  await requireChecked(central, ip, { begun: { move, revision } });
+  if (underWay?.step !== "accepting" || !(await isBeforeRestore(central, revision))) return;
+  // The target's check leaves this record as it is, also if the target serves the address.
+  const arrived: SeenAddress = { ...seen, underWay: { ...underWay, step: "arriving" } };
+  const found = planMove(arrived);
+  if ("refused" in found) throw refusal(found.refused, ip, to, arrived);
 }
 
 /** Whether no living node will confirm that it has the address. One always does in a VM's migration. */

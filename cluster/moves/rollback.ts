@@ -41,6 +41,12 @@ export async function awaitingChecks(
   return { ips: nodes.length === 0 ? [] : unconfirmed.map(({ ip }) => ip), nodes };
 }
 
+/** Whether a key of this revision is older than the store's last restore. */
+export async function isBeforeRestore(central: CentralStore, revision: Revision): Promise<boolean> {
+  const [marker] = await central.store.get([central.keys.rollback]);
+  return marker !== undefined && revision < marker.revision;
+}
+
 interface Exceptions {
   /** Nodes that need not check the store. */
   readonly nodes?: readonly string[];

@@ -85,6 +85,20 @@ test("a restored move does not get another target", async () => {
   expect(world.holders(ADDRESS)).toEqual(at(THREE));
 });
 
+test("a restored move that may have arrived is not sent back, although every node has checked", async () => {
+  await using world = await begin();
+  const { store, keys } = world;
+  await strand(world);
+  const { key, value } = (await store.get([keys.moves(ADDRESS)]))[0]!;
+  const accepting = JSON.stringify({ ...JSON.parse(value), step: "accepting" });
+  await put(store, key, accepting);
+  await put(store, keys.rollback, '{"nodes":[]}');
+  for (const node of [ONE, TWO, THREE]) await put(store, `${keys.rollback}/${node}`, '{"lost":[]}');
+  await expect(requireChecked(world, ADDRESS)).resolves.toBeUndefined();
+  await expect(world.move(ADDRESS, ONE)).rejects.toThrow(TWO);
+  expect((await store.get([key]))[0]?.value).toBe(accepting);
+});
+
 test("a new move by a node that saw none of the lost ones does not hide the loss", async () => {
   await using world = await begin();
   const restore = await acceptedThenMovedOn(world);
