@@ -2,6 +2,7 @@
 
 import type { Ip } from "#core/address/address.ts";
 import type { Pool } from "#core/address/range.ts";
+import { listFirst } from "#core/first-few.ts";
 import { problemOf } from "#core/problems/table.ts";
 import { isOfPool } from "#core/space/pool.ts";
 import type { KnownMove } from "#cluster/moves/read-moves.ts";
@@ -28,9 +29,9 @@ export function moveReports({ node, pool, health, isRouted, isAnnounced }: Repor
     },
     missing: (missing: readonly Ip[]): void => {
       health.warn(MISSING, () => {
-        const [ip, ...more] = isRouted ? missing.filter((one) => !isOfPool(pool, one)) : [];
-        const ips = `${ip}${more.length > 0 ? ` and ${more.length} more` : ""}`;
-        return ip && problemOf(MISSING, { ips, ip, node });
+        const ips = isRouted ? missing.filter((one) => !isOfPool(pool, one)) : [];
+        const [ip] = ips;
+        return ip && problemOf(MISSING, { ips: listFirst(ips, MAX_REPORTS), ip, node });
       });
     },
     contested: (moves: readonly KnownMove[]): void => {
