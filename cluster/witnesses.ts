@@ -1,5 +1,5 @@
 // A restored store looks intact until a node has compared it with its memory. So the running nodes are asked to do that before
-// anything is given away on the store's word alone. core/moves/restore.ts has the rule.
+// the cluster assigns anything that the store lists as free. core/moves/restore.ts has the rule.
 
 import { setTimeout as delay } from "node:timers/promises";
 import * as z from "zod/mini";

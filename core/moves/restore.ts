@@ -1,4 +1,4 @@
-// The rule for a restored store. Nothing is given away on the store's word alone: the running nodes first compare the store with
+// The rule for a restored store. Before the cluster assigns what the store lists as free, the running nodes compare the store with
 // what they remember. If it has lost something, the cluster gives away nothing that a node may have until that node has checked it.
 
 import { type Prefix, formatPrefix, overlaps } from "#core/address/prefix.ts";
