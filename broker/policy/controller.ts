@@ -1,6 +1,7 @@
 // Task: keeps the kernel's policy tables in line with the settings, the ledger and the bridge.
 
 import type { Ip } from "#core/address/address.ts";
+import type { Prefix } from "#core/address/prefix.ts";
 import { decideKeepPolicies } from "#core/decide/keep-policy.ts";
 import { BrokerError, asError, toBrokerError } from "#core/errors.ts";
 import type { DeleteFlows } from "#core/flow.ts";
@@ -43,6 +44,8 @@ export interface ControllerOptions
   /** The next hops of `dhcp.routes`. */
   readonly routers: () => readonly Ip[];
   readonly checksMacs: () => boolean;
+  /** The IPv6 prefixes that the node has had recently. */
+  readonly oldPrefixes: () => readonly Prefix[];
   readonly deleteFlows: DeleteFlows;
   /** Whose frames the bridge delivers to an open VM unseen by conntrack. */
   readonly untracked: () => "nobody" | "pods" | "all guests";
@@ -110,6 +113,7 @@ export class PolicyController implements Task {
         rules: this.#rules,
         routers: options.routers(),
         checksMacs: options.checksMacs(),
+        oldPrefixes: options.oldPrefixes(),
         failure: this.#failure,
         bridgeFailure: this.#tables.bridgeFailure,
         resolverFailures: this.#resolvers.failures,

@@ -1,7 +1,7 @@
 // Reports each policy that is not enforced as it was written.
 
 import type { Ip } from "#core/address/address.ts";
-import { formatPrefix } from "#core/address/prefix.ts";
+import { type Prefix, formatPrefix } from "#core/address/prefix.ts";
 import { toBrokerError } from "#core/errors.ts";
 import { firstFew } from "#core/first-few.ts";
 import type { Ledger } from "#core/ledger/ledger.ts";
@@ -10,6 +10,7 @@ import { policyObstacle } from "#core/decide/policy-obstacle.ts";
 import { OPEN, restricts } from "#core/policy/policy.ts";
 import { problemOf } from "#core/problems/table.ts";
 import type { ProblemReport } from "#broker/telemetry/health.ts";
+import { outdatedEntries } from "./outdated-entries.ts";
 import type { PolicyRules } from "./rule-parts.ts";
 
 /** Of each kind of report, and of the names in one. */
@@ -20,6 +21,7 @@ export interface PolicyState {
   readonly rules: PolicyRules;
   readonly routers: readonly Ip[];
   readonly checksMacs: boolean;
+  readonly oldPrefixes: readonly Prefix[];
   /** Why the last write failed. */
   readonly failure: Error | undefined;
   readonly bridgeFailure: Error | undefined;
@@ -67,8 +69,21 @@ export function policyReports(state: PolicyState): readonly ProblemReport[] {
     }),
     ...obstacles.slice(0, SHOWN),
     isAnyRestricted && routed.length > 0 && problemOf("policies/router", { routed }),
+    ...oldPrefixReports(state).slice(0, SHOWN),
     ...state.unnamed
       .slice(0, SHOWN)
       .map((ip) => ({ ...problemOf("policies/unnamed", { ip }), ip })),
   ].filter((report) => typeof report === "object");
+}
+
+/** Without a prefix, guests have no IPv6 traffic that a policy could refuse. */
+function oldPrefixReports({ rules, oldPrefixes }: PolicyState): readonly ProblemReport[] {
+  const { policies, ipv6Prefix } = rules;
+  if (ipv6Prefix === undefined || oldPrefixes.length === 0) return [];
+  return [...policies].flatMap(([policy, lists]) => {
+    const entries = firstFew(outdatedEntries(lists, oldPrefixes, ipv6Prefix), SHOWN);
+    return entries.length === 0
+      ? []
+      : problemOf("policies/old-prefix", { policy, prefix: formatPrefix(ipv6Prefix), entries });
+  });
 }

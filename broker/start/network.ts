@@ -52,7 +52,7 @@ export async function setUpNetwork(host: Host): Promise<Network> {
   const peerRoutes = await wirePeerRoutes(host);
   const sourceCidrs = (): string[] =>
     [...new Set([...services.ledger.vms.all()].flatMap(({ sources }) => sources))].toSorted();
-  const policies = await openPolicies(host);
+  const policies = await openPolicies(host, ports.memory);
   const keeper = createNodeKeeper({
     async network() {
       const file = await withNicNames(served.recorded, nics.byMac);

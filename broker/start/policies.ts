@@ -10,6 +10,7 @@ import { isPodLease } from "#core/policy/assign.ts";
 import { CLOSED, OPEN, policyPart } from "#core/policy/policy.ts";
 import type { VmPolicies } from "#broker/api/vm-policy.ts";
 import type { PolicyController } from "#broker/policy/controller.ts";
+import type { NodeMemoryFile } from "#broker/node/machine.ts";
 import { ADDRESS_SETS, POLICY_TABLES, hasPolicyTable } from "#broker/node/policy-sets.ts";
 import { type Task, after } from "#broker/task.ts";
 import type { Host } from "./open.ts";
@@ -25,7 +26,7 @@ export interface Policies extends VmPolicies, Task {
 }
 
 /** Call it before the bridge is set up. After a reboot, the broker does not start if it cannot enforce the policies. */
-export async function openPolicies(host: Host): Promise<Policies> {
+export async function openPolicies(host: Host, memory: NodeMemoryFile): Promise<Policies> {
   const { served, kernel, services } = host;
   const { ledger } = services;
   const activated = Promise.withResolvers<void>();
@@ -35,7 +36,7 @@ export async function openPolicies(host: Host): Promise<Policies> {
   async function activate(): Promise<PolicyController> {
     const { wirePolicyController } = await import("./policy-controller.ts");
     if (controller === undefined) void markLedger(host, true);
-    controller ??= wirePolicyController(host, () => clusterRanges());
+    controller ??= wirePolicyController(host, memory, () => clusterRanges());
     activated.resolve();
     return controller;
   }

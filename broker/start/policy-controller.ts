@@ -9,6 +9,8 @@ import { runCommand } from "#broker/linux/command.ts";
 import { startDnsmasq } from "#broker/linux/dnsmasq.ts";
 import { watchTables } from "#broker/linux/ports/table-watch.ts";
 import { guardSets } from "#broker/node/guard-sets.ts";
+import type { NodeMemoryFile } from "#broker/node/machine.ts";
+import { oldPrefixes } from "#broker/node/old-prefixes.ts";
 import { PolicyController } from "#broker/policy/controller.ts";
 import { isAnswerSet } from "#broker/policy/domain-sets.ts";
 import { refusalsIn } from "#broker/policy/refusals.ts";
@@ -23,6 +25,7 @@ import { checksMacs, routesThroughVms } from "./policy-facts.ts";
 /** `clusterRanges` gives the guests' ranges and the addresses of the other nodes. */
 export function wirePolicyController(
   host: Host,
+  memory: NodeMemoryFile,
   clusterRanges: () => readonly Prefix[],
 ): PolicyController {
   const { kernel, served, health, telemetry } = host;
@@ -38,6 +41,7 @@ export function wirePolicyController(
     rules: () => rulesOf(host, clusterRanges(), dnsServers()),
     routers: () => routesThroughVms(host).map(({ router }) => router),
     checksMacs: () => checksMacs(host),
+    oldPrefixes: () => oldPrefixes(memory.load().ipv6Prefixes ?? []),
     hasBridgeFamily: () => kernel.sets.keys(guardSets.boot) !== undefined,
     hasCocoon: () => host.cocoonClient.exists(),
     isPartner: (port) => guards.grants.roleOf(port) === "partner",

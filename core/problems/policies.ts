@@ -43,6 +43,11 @@ export const POLICY_PROBLEMS = {
     why: "dhcp.routes leads there through a router VM, and a policy needs the node as the router",
     advice: "remove the router from dhcp.routes, or give the VMs that need it the policy open",
   },
+  "policies/old-prefix": {
+    what: "the policy {policy} lists guests by an earlier IPv6 prefix",
+    why: "guests now have addresses of {prefix}, which these entries do not cover: {entries}",
+    advice: "change the entries to the new prefix, and reload the broker",
+  },
   "policies/unnamed": {
     what: "the VM at {ip} is closed",
     why: "Cocoon's daemon has not named it, and a record gives a policy to a name",

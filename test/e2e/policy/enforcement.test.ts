@@ -8,7 +8,7 @@ import { NODE_IP } from "#test/kit/node.ts";
 import { followRemedy } from "#test/kit/remedies.ts";
 import { GATEWAY } from "#test/kit/serving-node.ts";
 import { waitFor } from "#test/kit/wait-for.ts";
-import { OTHER_WEB, PRIVATE, type Site, WEB, openSite } from "./site.ts";
+import { OTHER_WEB, PRIVATE, type Site, WEB, openSite, six } from "./site.ts";
 import { type End, openFlow, probe } from "./wire.ts";
 
 const BUILD = { policies: { build: { out: [`${WEB} tcp/443`] } } };
@@ -142,6 +142,35 @@ test("a reload changes the policies, and a policy that vanishes is closed", asyn
   await site.node.broker.stop();
   await site.node.cocoonNet("teardown", "--yes", "--force");
   expect(await tables(site)).not.toContain("cocoon-net");
+});
+
+test("status names a policy that lists an earlier IPv6 prefix, until it is renumbered", async () => {
+  const allowing = (twin: string) => ({ policies: { web: { out: [`${twin} tcp/443`] } } });
+  const [old, renumbered] = [six("10.94.0.3"), "fd00:95::a5e:3"];
+  await using site = await openSite({ ipv6: true, config: allowing(old) });
+  const [vm, server] = [await site.boot(2), await site.boot(3)];
+  await site.setPolicy(vm, "web");
+  expect(await probe(vm, "tcp", old, 443)).toBe("answered");
+  expect(await site.problems()).toEqual([]);
+
+  await site.node.cocoonNet("adopt", "--platform=local", "--ipv6-prefix=fd00:95::/64", "--yes");
+  await expect.poll(site.problems).toMatchObject([
+    {
+      what: "the policy web lists guests by an earlier IPv6 prefix",
+      why: `guests now have addresses of fd00:95::/64, which these entries do not cover: ${old} tcp/443`,
+    },
+  ]);
+  for (const guest of [vm, server])
+    await sh(
+      guest,
+      `ip -6 address flush scope global
+      ip address add ${six(guest.ip).replace("fd00:94:", "fd00:95:")}/128 dev eth0 nodad`,
+    );
+  await becomes(() => probe(vm, "tcp", renumbered, 443, 500), "refused");
+
+  await site.reload(allowing(renumbered));
+  await becomes(() => probe(vm, "tcp", renumbered, 443, 500), "answered");
+  await expect.poll(site.problems).toEqual([]);
 });
 
 test("a failed update keeps the earlier rules, and gives no VM the new policy", async () => {
