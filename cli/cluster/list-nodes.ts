@@ -30,7 +30,7 @@ export async function listNodes(context: Context, command: Command): Promise<voi
   tellNonsense(context.terminal, nonsense);
   await warnOfNoCluster(context, central);
   tellMoves(context, moves, nodes);
-  await noteUnchecked(context, central, true);
+  await noteUnchecked(context, central);
 }
 
 async function warnOfNoCluster(

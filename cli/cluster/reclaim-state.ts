@@ -45,15 +45,10 @@ export async function listReclaim(context: Context, command: Command): Promise<v
   await noteUnchecked(context, central);
 }
 
-/** With `onlyLost`, leaves out the nodes of which no block is missing. */
-export async function noteUnchecked(
-  { terminal }: Context,
-  central: CentralStore,
-  onlyLost = false,
-): Promise<void> {
+export async function noteUnchecked({ terminal }: Context, central: CentralStore): Promise<void> {
   const { unchecked, withheld } = await readRollCall(central);
   const lost = Map.groupBy(withheld, ({ node }) => node);
-  const names = new Set([...lost.keys(), ...(onlyLost ? [] : unchecked)]);
+  const names = new Set([...lost.keys(), ...unchecked]);
   for (const name of names.values().take(MAX_NOTES)) {
     const node = oneLine(name);
     const blocks = [...new Set(lost.get(name)?.map(({ prefix }) => formatPrefix(prefix)))];
@@ -63,6 +58,8 @@ export async function noteUnchecked(
         : `note: the restored store lacks ${listFirst(blocks, MAX_NOTES)} of ${node}; these and dead nodes' addresses wait until ${node} has checked the store\nnext: start its broker; if its machine is permanently off: cocoon-net reclaim resume --without ${node}\n`,
     );
   }
+  if (names.size > MAX_NOTES)
+    terminal.err(`note: ${MAX_NOTES} of ${names.size} unchecked nodes are shown\n`);
 }
 
 function nameIn(text: string): string {

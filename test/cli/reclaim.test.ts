@@ -71,3 +71,18 @@ test("reclaim pause holds everything and says why; resume remembers whose silenc
   const brake = await stored("guards/reclaim");
   expect([brake.suspended, Object.keys(brake.seen)]).toEqual(["", ["a"]]);
 });
+
+test.each(["nodes", "reclaim list"])(
+  "%s names the nodes that have not checked the store",
+  async (line) => {
+    const unchecked = async () => (await run(line)).err.match(/(?<=wait until )\w+/g) ?? [];
+    for (let node = 0; node < 9; node++) await cluster.join(`n${node}`, `10.1.10${node}.0/24`);
+    expect(await unchecked()).toEqual([]);
+    await cluster.put(cluster.central.keys.rollback, { nodes: [] });
+    expect(await unchecked()).toEqual(["n0", "n1", "n2", "n3", "n4", "n5", "n6", "n7"]);
+    expect((await run(line)).err).toContain("note: 8 of 9 unchecked nodes are shown\n");
+    await run("reclaim resume --without n0");
+    expect(await unchecked()).toEqual(["n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8"]);
+    expect((await run(line)).err).not.toContain("are shown");
+  },
+);
