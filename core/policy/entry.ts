@@ -67,7 +67,7 @@ export function formatRange(range: AddressRange): string {
 export const formatPorts = ([first, last]: readonly [number, number]): string =>
   first === last ? `${first}` : `${first}-${last}`;
 
-export const formatService = ({ protocol, ports }: Service): string =>
+const formatService = ({ protocol, ports }: Service): string =>
   ports === undefined ? protocol : `${protocol}/${formatPorts(ports)}`;
 
 function formatTarget(target: Target): string {

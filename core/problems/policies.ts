@@ -46,7 +46,7 @@ export const POLICY_PROBLEMS = {
   "policies/old-prefix": {
     what: "the policy {policy} lists guests by an earlier IPv6 prefix",
     why: "guests now have addresses of {prefix}, which these entries do not cover: {entries}",
-    advice: "change the entries to the new prefix, and reload the broker",
+    advice: "renumber or remove these entries, and reload the broker",
   },
   "policies/unnamed": {
     what: "the VM at {ip} is closed",
