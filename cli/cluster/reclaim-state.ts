@@ -54,7 +54,7 @@ export async function noteUnchecked({ terminal }: Context, central: CentralStore
     const blocks = [...new Set(lost.get(name)?.map(({ prefix }) => formatPrefix(prefix)))];
     terminal.err(
       blocks.length === 0
-        ? `note: dead nodes' addresses wait until ${node} has checked the store\nnext: start its broker; if no address has moved to ${node} since the backup: cocoon-net reclaim resume --without ${node}\n`
+        ? `note: dead nodes' addresses wait until ${node} has checked the store since the last restore or pause of reclaim\nnext: start its broker; if the store was not restored, or no address has moved to ${node} since the backup: cocoon-net reclaim resume --without ${node}\n`
         : `note: the restored store lacks ${listFirst(blocks, MAX_NOTES)} of ${node}; these and dead nodes' addresses wait until ${node} has checked the store\nnext: start its broker; if its machine is permanently off: cocoon-net reclaim resume --without ${node}\n`,
     );
   }
