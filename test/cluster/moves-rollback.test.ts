@@ -8,6 +8,8 @@ import { settle } from "#cluster/settle.ts";
 import type { KeyChange } from "#cluster/store.ts";
 import { readEstate } from "#cluster/takeover/estate.ts";
 import { watchRollback } from "#broker/moves/notice-rollback.ts";
+import { readSeenStore } from "#broker/moves/seen-store.ts";
+import { parsePrefix } from "#core/address/prefix.ts";
 import { put } from "#test/kit/central-client.ts";
 import {
   ADDRESS,
@@ -147,3 +149,20 @@ test("a damaged file of seen moves is reported, and the check goes on", async ()
   expect(marker).toBeUndefined();
   expect(troubles).toEqual([`Error: ${path} is damaged`]);
 });
+
+test("a node that stops at once keeps what it has just seen", async () => {
+  await using folder = await temporaryFolder();
+  const path = `${folder.path}/seen-moves.json`;
+  const watch = watchRollback({ node: ONE, path, noticed: () => undefined, trouble: fail });
+  const stop = new AbortController();
+  const running = watch.run(stop.signal);
+  const moved = { node: TWO, epoch: 1, prefix: parsePrefix(`${ADDRESS}/32`)!, revision: 7n };
+  watch.noteBlocks("cluster", [moved]);
+  stop.abort();
+  await running;
+  expect(readSeenStore(path, fail)).toMatchObject({ blocks: [moved], highest: 7n });
+});
+
+function fail(thrown: unknown): never {
+  throw thrown;
+}
