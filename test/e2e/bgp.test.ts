@@ -64,6 +64,10 @@ test("the router learns blocks and moved addresses, so a migrated VM outlives it
   expect(await sh(site, `ping -c 1 -w 30 ${vm.end.address}`)).toContain(" 1 received");
 
   await home.plug("up");
+  // The router's last ARP request may predate the link. It then refuses a new connection as unreachable.
+  await expect
+    .poll(() => sh(site, `ping -c 1 -w 1 ${nodeAddress(home)} || true`))
+    .toContain(" 1 received");
   await other.cocoonNet("vm", "set", "r", "--mac", "52:54:00:00:01:01", "--source", INSIDE);
   await learns([
     ...blocks,

@@ -107,7 +107,8 @@ test.each(oneOf(backups))(
     const move = (ip: string, to: LocalNode) => to.tryCocoonNet("move", ip, "--to", to.name);
     await expect.poll(() => move(web, two)).toMatchObject({ code: 0 });
     await expect.poll(() => three.via(web)).toBe(nodeAddress(two));
-    for (const node of [two, three]) await node.broker.stop();
+    // node-3 stops first, so that it has had little time to save what it knows.
+    for (const node of [three, two]) await node.broker.stop();
     await store.kill();
     await rm(store.folder, { recursive: true });
     await cp(backup, store.folder, { recursive: true });
