@@ -27,6 +27,8 @@ export interface KeeperOptions {
   readonly settle?: Millis;
   /** Looks that take long are followed by a rest, of this time at most. */
   readonly longestRest?: Millis;
+  /** For a keeper that saves state: a stop first makes the look that a touch or a failure has left due. */
+  readonly flushesAtStop?: boolean;
 }
 
 export interface Keeper extends Task {
@@ -116,12 +118,13 @@ export function createKeeper(options: KeeperOptions, timer = processTimer): Keep
       while (!signal.aborted) {
         if (!isTouched) await wait(due, true);
         if (isTouched && !signal.aborted) await wait(settle, false);
+        if (signal.aborted) break;
         isTouched = false;
-        if (signal.aborted) return;
         const rest = await attempt(signal);
         if (rest > 0 && !signal.aborted) await wait(rest, false);
         due = Math.max(0, due - rest);
       }
+      if (options.flushesAtStop === true && (isTouched || failures > 0)) await attempt(signal);
     },
   };
 }

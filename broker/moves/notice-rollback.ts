@@ -72,23 +72,19 @@ export function watchRollback({ node, path, noticed, trouble }: RollbackOptions)
   let registeredAt: Millis = 0;
   /** The last question that this registration has answered, or was not allowed to. */
   let answered: bigint | undefined;
-  /** The memory, while the file lacks it. */
-  let unsaved: SeenStore | undefined;
   const keeper = createKeeper({
     name: "seen moves",
     first: HOUR,
     settle: SECOND / 4,
     longestRest: SECOND,
+    // The store may be restored while this broker is down.
+    flushesAtStop: true,
     trouble,
-    async look() {
-      const saving = seen;
-      await writeSeenStore(path, saving);
-      if (unsaved === saving) unsaved = undefined;
-    },
+    look: () => writeSeenStore(path, seen),
   });
 
   function remember(change: Partial<SeenStore>): void {
-    unsaved = seen = { ...seen, ...change };
+    seen = { ...seen, ...change };
     keeper.touch();
   }
 
@@ -235,11 +231,6 @@ export function watchRollback({ node, path, noticed, trouble }: RollbackOptions)
 
   return {
     ...keeper,
-    async run(signal) {
-      await keeper.run(signal);
-      // The keeper gathers changes for up to a second, and the store may be restored while this broker is down.
-      if (unsaved !== undefined) await keeper.begin(signal);
-    },
     check,
     note: (moves) => rememberTargets(moves.map(({ move }) => move.to.node)),
     noteBlocks(cluster, blocks) {

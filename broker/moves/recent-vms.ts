@@ -44,6 +44,7 @@ export function keepRecentVms(
     name: "recent VMs",
     settle: SECOND / 10,
     longestRest: SECOND,
+    flushesAtStop: true,
     trouble,
     async look() {
       const vms = current();

@@ -183,6 +183,26 @@ test.each([
   expect(looks).toEqual([0]);
 });
 
+test.each([
+  { after: "no change", touch: false, fails: false, expected: [0] },
+  { after: "a touch", touch: true, fails: false, expected: [0, 1_000] },
+  { after: "a failure", touch: false, fails: true, expected: [0, 1_000] },
+])("a stop after $after flushes only what is due", async ({ touch, fails, expected }) => {
+  const { keeper, timer, looks, stop, done } = running({
+    settle: MINUTE,
+    flushesAtStop: true,
+    async look() {
+      if (fails) throw new Error("locked");
+    },
+  });
+  await timer.pass(SECOND);
+  if (touch) keeper.touch();
+  await timer.pass(0);
+  stop.abort();
+  await done;
+  expect(looks).toEqual(expected);
+});
+
 test("a failure of which nobody is told ends the task", async () => {
   const keeper = createKeeper({ name: "door", look: () => Promise.reject(new Error("locked")) });
   await expect(keeper.run(new AbortController().signal)).rejects.toThrow("locked");
