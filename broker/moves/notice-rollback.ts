@@ -18,6 +18,7 @@ import {
   type KeyChange,
   MAX_OPERATIONS,
   MAX_PAGE,
+  type Revision,
 } from "#cluster/store.ts";
 import { answerText, answerTo } from "#cluster/witnesses.ts";
 import type { Joined } from "#broker/cluster/joined.ts";
@@ -180,8 +181,9 @@ export function watchRollback({ node, path, noticed, trouble }: RollbackOptions)
       const value = await markerText(central, [...nodes, ...lost]);
       // A second restore of the same backup must be noticed too.
       const changes = [{ key: keys.rollback, value }, ...lastStep(central, node, node)];
-      if (await writeAsMember(joined, unchanged, changes)) {
-        remember({ ...nothingSeen(member.cluster, node), blocks: seen.blocks });
+      const markedAt = await writeAsMember(joined, unchanged, changes);
+      if (markedAt !== undefined) {
+        remember({ by: node, revision: markedAt, nodes: [node], highest: 0n });
         noticed();
         return check(joined);
       }
@@ -210,21 +212,21 @@ export function watchRollback({ node, path, noticed, trouble }: RollbackOptions)
     };
   }
 
-  /** False if the node's role may not write these keys. That must not cost the node its membership. */
+  /** Returns the write's revision. Undefined if the node's role may not write these keys. That must not cost the node its membership. */
   async function writeAsMember(
     { central, member }: Membership,
     condition: Condition,
     changes: readonly KeyChange[],
-  ): Promise<boolean> {
+  ): Promise<Revision | undefined> {
     const conditions = [member.fence, condition];
     try {
-      const { made } = await central.store.transaction({ id: randomUUID(), conditions, changes });
-      if (made) return true;
+      const outcome = await central.store.transaction({ id: randomUUID(), conditions, changes });
+      if (outcome.made) return outcome.revision;
     } catch (thrown) {
       if (toBrokerError(thrown).code !== "store-refused") throw thrown;
       await central.requireIntact?.();
       trouble(thrown);
-      return false;
+      return undefined;
     }
     throw new BrokerError("stale-call", "the record of the store's restore has changed");
   }

@@ -8,7 +8,7 @@ import { settle } from "#cluster/settle.ts";
 import type { KeyChange } from "#cluster/store.ts";
 import { readEstate } from "#cluster/takeover/estate.ts";
 import { watchRollback } from "#broker/moves/notice-rollback.ts";
-import { readSeenStore } from "#broker/moves/seen-store.ts";
+import { nothingSeen, readSeenStore, writeSeenStore } from "#broker/moves/seen-store.ts";
 import { parsePrefix } from "#core/address/prefix.ts";
 import { put } from "#test/kit/central-client.ts";
 import {
@@ -161,6 +161,19 @@ test("a node that stops at once keeps what it has just seen", async () => {
   stop.abort();
   await running;
   expect(readSeenStore(path, fail)).toMatchObject({ blocks: [moved], highest: 7n });
+});
+
+test("a node that stops just after it has marked a restore remembers its marker", async () => {
+  await using world = await begin();
+  await using folder = await temporaryFolder();
+  const path = `${folder.path}/seen-moves.json`;
+  const member = world.nodes[0]!.joined;
+  await writeSeenStore(path, { ...nothingSeen(member.cluster, TWO), revision: 1_000_000n });
+  const stop = new AbortController();
+  const watch = watchRollback({ node: ONE, path, noticed: () => stop.abort(), trouble: fail });
+  await Promise.all([watch.run(stop.signal), watch.check({ central: world, member })]);
+  const [step] = await world.store.get([world.keys.lastMoveBy(ONE)]);
+  expect(readSeenStore(path, fail)).toMatchObject({ by: ONE, revision: step!.revision });
 });
 
 function fail(thrown: unknown): never {
