@@ -39,18 +39,21 @@ export function keepRecentVms(
   current: () => Departures,
   trouble: (error: Error) => void,
 ): Keeper {
-  let isEmpty = false;
+  /** The number of VMs in this broker's last write. */
+  let written: number | undefined;
   return createKeeper({
     name: "recent VMs",
     settle: SECOND / 10,
     longestRest: SECOND,
     flushesAtStop: true,
     trouble,
-    async look() {
+    async look(signal) {
+      // A broker that stops during its start has told nobody of the VMs in its predecessor's file.
+      if (signal.aborted && written === undefined) return undefined;
       const vms = current();
-      if (vms.size === 0 && isEmpty) return undefined;
+      if (vms.size === 0 && written === 0) return undefined;
       await writeJsonFile(path, { at: Date.now(), vms: Object.fromEntries(vms) });
-      isEmpty = vms.size === 0;
+      written = vms.size;
       return REFRESH;
     },
   });
