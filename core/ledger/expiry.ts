@@ -33,11 +33,11 @@ export class Expiry {
       const deadline = this.#deadlines.take(now);
       if (deadline === undefined) break;
       const record = find(deadline.key);
-      const until = (record && untilOf(record)) ?? Infinity;
-      if (record === undefined || until > now || due.has(deadline.key)) continue;
+      // Each change adds the record's new deadline, so a stale one is never needed.
+      if (record === undefined || untilOf(record) !== deadline.at || due.has(deadline.key))
+        continue;
       due.set(deadline.key, record);
-      // The deadline may be stale, and this loop drops the record's real one. `now` may also lie in the future.
-      taken.push({ at: until, key: deadline.key });
+      taken.push(deadline);
     }
     for (const { at, key } of taken) this.#deadlines.add(at, key);
     return [...due.values()];

@@ -11,7 +11,11 @@ test("the file has a VM that started just before the broker stopped", async () =
   await using folder = await temporaryFolder();
   const path = `${folder.path}/recent-vms.json`;
   const vms = new Map([[mac(1), parseIp("10.77.0.2")!]]);
-  const keeper = keepRecentVms(path, () => vms, ({ message }) => expect.unreachable(message));
+  const keeper = keepRecentVms(
+    path,
+    () => vms,
+    ({ message }) => expect.unreachable(message),
+  );
   const stop = new AbortController();
   const running = keeper.run(stop.signal);
   await expect.poll(() => readRecentVms(path)?.vms).toEqual(vms);

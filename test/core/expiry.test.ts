@@ -45,3 +45,12 @@ test("the due leases are those whose time is over, after any changes and looks",
     expect(dueAt(ledger, now).toSorted()).toEqual(over.toSorted());
   }
 });
+
+test("the due leases come in the order of their present deadlines, at the first look too", () => {
+  const ledger = new Ledger();
+  put(ledger, leaseUntil(2, 10_000));
+  put(ledger, leaseUntil(3, 11_000));
+  put(ledger, leaseUntil(2, 12_000));
+  expect(dueAt(ledger, 20_000)).toEqual(["10.1.1.3", "10.1.1.2"]);
+  expect(dueAt(ledger, 20_000)).toEqual(["10.1.1.3", "10.1.1.2"]);
+});
