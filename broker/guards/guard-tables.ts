@@ -143,17 +143,27 @@ export class GuardTables {
   }
 
   /** A kernel may lack what one table needs. The other tables must work all the same. */
-  async #write(rules: GuardRules, tables: readonly TableName[]): Promise<boolean> {
+  async #write(
+    rules: GuardRules,
+    tables: readonly TableName[],
+    mayRepeat = true,
+  ): Promise<boolean> {
     const isWhole = this.#failures.size === 0 && (await this.#attempt(rules, tables));
     let runs = Number(isWhole);
     for (const table of isWhole ? [] : tables) runs += Number(await this.#attempt(rules, [table]));
     const writers = this.#options.sets.writers(GUARD_TABLES);
+    const isUndisturbed = writers === "lost" || writers <= runs;
     try {
       this.#send();
     } catch (thrown) {
+      // Another process has removed a table or set since nft wrote it, and new leases wait for their elements.
+      if (!isUndisturbed && mayRepeat) {
+        this.#options.drifted();
+        return this.#write(rules, GUARD_TABLES, false);
+      }
       for (const { table } of GUARD_TABLES) this.#failures.set(table, asError(thrown));
     }
-    return writers === "lost" || writers <= runs;
+    return isUndisturbed;
   }
 
   async #attempt(rules: GuardRules, tables: readonly TableName[]): Promise<boolean> {

@@ -7,7 +7,7 @@ import { GuardTables } from "#broker/guards/guard-tables.ts";
 import { element } from "#broker/guards/port-elements.ts";
 import { openTables } from "#broker/linux/nftables.ts";
 import { openPortKernel } from "#broker/linux/ports/open-port-kernel.ts";
-import { REQUEST_TABLE, guardSets, twinSets } from "#broker/node/guard-sets.ts";
+import { REQUEST_TABLE, SOURCE_TABLE, guardSets, twinSets } from "#broker/node/guard-sets.ts";
 import { enterNamespaceWithoutIpv6, run } from "#test/kit/fresh-namespace.ts";
 
 const MAC = "02:00:5e:00:01:fe";
@@ -25,14 +25,17 @@ const rules = {
   groups: undefined,
 };
 
-function open() {
+function open(afterWrite = () => {}) {
   enterNamespaceWithoutIpv6();
   const kernel = openPortKernel("cni0");
   const seen = { writes: 0, drifts: 0, isBroken: false };
   const tables = new GuardTables({
     sets: kernel.sets,
     rules: () => rules,
-    write: (text) => openTables().write(seen.isBroken ? "nonsense" : text),
+    async write(text) {
+      await openTables().write(seen.isBroken ? "nonsense" : text);
+      afterWrite();
+    },
     written: () => void (seen.writes += 1),
     drifted: () => void (seen.drifts += 1),
   });
@@ -110,6 +113,27 @@ test("every change by another process is repaired, and other tables are ignored 
   run("nft add table bridge other");
   await tables.repair();
   expect(seen).toMatchObject({ writes: 5, drifts: 4 });
+});
+
+test.each([
+  { deletions: 1, isInForce: true },
+  { deletions: Infinity, isInForce: false },
+])("a write is repeated once if its table goes ($deletions times)", async (row) => {
+  let writes = 0;
+  using kernel = open(() => {
+    writes += 1;
+    if (writes > row.deletions) return;
+    run("nft delete table bridge cocoon-net");
+    // A VM gets its lease before the broker has seen nft exit.
+    kernel.tables.put(writes, [element(guardSets.taken, `02:00:5e:00:02:0${writes}`)]);
+  });
+  await kernel.tables.repair();
+  await kernel.tables.applied();
+  expect(kernel.sets.keys(guardSets.taken)).toEqual(
+    row.isInForce ? ["02:00:5e:00:02:01"] : undefined,
+  );
+  expect(kernel.tables.inForce(SOURCE_TABLE)).toBe(row.isInForce);
+  expect(writes).toBe(2);
 });
 
 test("when nft fails, an ACK waits only if an outdated check would cut its VM off", async () => {
