@@ -27,7 +27,7 @@ export interface KeeperOptions {
   readonly settle?: Millis;
   /** Looks that take long are followed by a rest, of this time at most. */
   readonly longestRest?: Millis;
-  /** For a keeper that saves state: a stop first makes the look that a touch or a failure has left due. */
+  /** For a keeper that saves state. At a stop, it looks once more if a touch is pending or the last look failed. */
   readonly flushesAtStop?: boolean;
 }
 
