@@ -91,14 +91,37 @@ export function offerAddress(
   mac: Mac,
   requested: Ip | undefined,
   now: Millis,
-  { additional, cocoon, probe, ipv6 }: Sender = {},
+  sender: Sender = {},
 ): OfferOutcome {
+  const { cocoon, probe, ipv6 } = sender;
   ledger.offers.lapse(now);
   const reserved = reservedAddress(ledger, pool, mac, cocoon);
   const settled = addressOfGuest(ledger, pool, mac);
   const stays = ipv6 === true && settled !== undefined && isUsedByIpv4(ledger.lease(settled));
   if (settled !== undefined && (stays || (reserved ?? settled) === settled))
     return { kind: "offer", ip: settled, shortened: false };
+  const outcome = chooseOffer(ledger, pool, { ...sender, mac, requested, reserved });
+  if (outcome.kind !== "offer") return outcome;
+  const until = now + (probe === true ? PROBE_GRACE : holdTime(ledger, pool));
+  ledger.offerTo(
+    { ip: outcome.ip, pool: pool.name, mac, since: now, until, ...(probe && { probe }) },
+    cursorName(pool, placeOfFamily(pool, 4)),
+  );
+  return outcome;
+}
+
+interface Candidate extends Sender {
+  readonly mac: Mac;
+  readonly requested?: Ip | undefined;
+  readonly reserved: Ip | undefined;
+}
+
+/** The offer for a MAC that needs a new address. It holds nothing. */
+function chooseOffer(
+  ledger: Ledger,
+  pool: Pool,
+  { mac, requested, reserved, additional, probe, ipv6 }: Candidate,
+): OfferOutcome {
   const place = placeOfFamily(pool, 4);
   const used = ipv6 === true ? addressInUse(ledger, pool, mac) : undefined;
   const own = reserved ?? used ?? preferred(ledger, pool, mac, requested);
@@ -111,11 +134,6 @@ export function offerAddress(
     return { kind: isLimited ? "limited" : "exhausted" };
   }
   if (additional === true && isOfLastTenth(ledger, pool, choice.ip)) return { kind: "limited" };
-  const until = now + (probe === true ? PROBE_GRACE : holdTime(ledger, pool));
-  ledger.offerTo(
-    { ip: choice.ip, pool: pool.name, mac, since: now, until, ...(probe && { probe }) },
-    cursorName(pool, place),
-  );
   return { kind: "offer", ...choice };
 }
 
@@ -196,21 +214,38 @@ function confirmContainer(
 function obstacleToBind(
   ledger: Ledger,
   pool: Pool,
-  { mac, ip, mode, ipv6, additional }: BindRequest,
-  { held, found, reserved }: Standing,
+  request: BindRequest,
+  standing: Standing,
 ): string | undefined {
+  const { mac, ip, mode, ipv6, additional } = request;
+  const { held, found, reserved } = standing;
   const stays = ipv6 === true && isUsedByIpv4(held);
   const mayMove = !stays && (SELECTS.includes(mode) || found !== undefined);
   if (held !== undefined && held.ip !== ip && !mayMove)
     return "the VM's lease is for another address";
   const obstacle = reserved === ip ? undefined : obstacleTo(ledger, pool, mac, ip);
-  if (obstacle !== undefined) return obstacle;
+  if (obstacle !== undefined && !wouldOfferAgain(ledger, pool, request, standing)) return obstacle;
   // A running VM keeps its address. It moves to a new reservation when it next starts its network.
   const isRunning = held !== undefined && (stays || EXTENDS.includes(mode));
   if ((reserved ?? ip) !== ip && !isRunning) return `${reserved} is reserved for this VM`;
   return additional === true && isOfLastTenth(ledger, pool, ip)
     ? "the last tenth of the pool is kept for the first MAC of each port"
     : undefined;
+}
+
+/**
+ * Whether a DISCOVER would now end the cooling of the selected address. The VM's offer has lapsed, or a restart has lost it.
+ * A NAK would only make the VM ask for the same address again.
+ */
+function wouldOfferAgain(
+  ledger: Ledger,
+  pool: Pool,
+  request: BindRequest,
+  { held, reserved }: Standing,
+): boolean {
+  if (request.mode !== "selecting" || held !== undefined) return false;
+  const offer = chooseOffer(ledger, pool, { ...request, reserved });
+  return offer.kind === "offer" && offer.shortened && offer.ip === request.ip;
 }
 
 const SELECTS: readonly BindMode[] = ["selecting", "rapid-commit"];

@@ -137,6 +137,21 @@ describe("binds", () => {
     expect(bind(ledger, 9, address, { mode })).toBe(outcome);
   });
 
+  test.each<[string, number, string, BindMode, string]>([
+    ["the one that has cooled longest", 9, "10.9.0.4", "selecting", "bound"],
+    ["a later one", 9, "10.9.0.2", "selecting", "refused"],
+    ["by a restored VM", 9, "10.9.0.4", "renewing", "refused"],
+    ["from memory", 9, "10.9.0.4", "init-reboot", "refused"],
+    ["by a VM that has a lease", 2, "10.9.0.4", "selecting", "refused"],
+    ["by a VM whose own address cools", 1, "10.9.0.4", "selecting", "refused"],
+  ])("a full pool's cooling address without an offer: %s", (_name, guest, ask, mode, outcome) => {
+    const ledger = new Ledger();
+    for (let one = 1; one <= 5; one++) bind(ledger, one, `10.9.0.${one + 1}`);
+    commit(ledger, decideGuestRelease(ledger, mac(3), ip("10.9.0.4"), at(0), "dhcp-release"));
+    commit(ledger, decideGuestRelease(ledger, mac(1), ip("10.9.0.2"), at(1), "dhcp-release"));
+    expect(bind(ledger, guest, ask, { mode, now: 2 })).toBe(outcome);
+  });
+
   test("a renewal keeps the sequence and moves the end; another address moves the guest or is refused (DHCP-17, DHCP-21)", () => {
     const ledger = new Ledger();
     bind(ledger, 1, "10.9.0.3");
