@@ -2,6 +2,7 @@
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type Mac, macFromBytes } from "#core/address/address.ts";
+import { OFFER_HOLD_SCARCE } from "#core/limits.ts";
 import { messageTypes } from "#broker/dhcp/message.ts";
 import { options, readOption } from "#broker/dhcp/options.ts";
 import { type Packet, decodePacket } from "#broker/dhcp/packet.ts";
@@ -17,6 +18,8 @@ import { waitFor } from "./wait-for.ts";
 /** How long a reply may take before the guest asks again, as real ones do; and how often it asks. */
 const RETRY_MS = 1_500;
 const TRIES = 80;
+/** The most exchanges of one boot. */
+const ROUNDS = 3;
 /** Replies are collected this often, and after so many frames of a flood, before a queue can overflow. */
 const COLLECT_MS = 10;
 const FLOOD_BATCH = 64;
@@ -28,6 +31,8 @@ export interface Heard {
   readonly ip: string;
   readonly seconds?: number;
   readonly serverId?: string;
+  /** The text of a NAK. */
+  readonly reason?: string;
 }
 
 export interface GuestWire extends AsyncDisposable {
@@ -44,7 +49,7 @@ export interface GuestWire extends AsyncDisposable {
 }
 
 export interface Vms extends GuestWire, Pick<VmPorts, "plug" | "unplug"> {
-  /** Runs DISCOVER to ACK and returns the address. Throws on a NAK. */
+  /** Runs DISCOVER to ACK and returns the address. Throws on a NAK for an offer that cannot have lapsed. */
   boot(mac: Mac): Promise<string>;
 }
 
@@ -57,10 +62,16 @@ export function openVms(node: BridgeLocation): Vms {
     plug: (mac, name) => ports.plug(mac, name),
     unplug: (mac) => ports.unplug(mac),
     async boot(mac) {
-      const { ip: requested, serverId = "" } = await wire.ask({ type: "discover", mac });
-      const { type, ip } = await wire.ask({ type: "request", mac, requested, serverId });
-      if (type !== "ack") throw new Error(`${mac} requested ${requested} and got a ${type}`);
-      return ip;
+      for (let round = 1; ; round += 1) {
+        const began = performance.now();
+        const { ip: requested, serverId = "" } = await wire.ask({ type: "discover", mac });
+        const { type, ip, reason } = await wire.ask({ type: "request", mac, requested, serverId });
+        if (type === "ack") return ip;
+        const took = Math.round(performance.now() - began);
+        // Another VM may take a lapsed offer. A real client then starts over.
+        if (took >= OFFER_HOLD_SCARCE && round < ROUNDS) continue;
+        throw new Error(`${mac} requested ${requested} and got a ${type} in ${took} ms: ${reason}`);
+      }
     },
   };
 }
@@ -130,6 +141,7 @@ function told(packet: Packet): Heard {
   const code = readOption(packet.options, options.messageType);
   const seconds = readOption(packet.options, options.leaseTime);
   const serverId = readOption(packet.options, options.serverIdentifier);
+  const reason = readOption(packet.options, options.message);
   const name = Object.entries(messageTypes).find(([, value]) => value === code)?.[0];
   return {
     xid: packet.xid,
@@ -138,5 +150,6 @@ function told(packet: Packet): Heard {
     ip: ipv4FromUint(packet.yiaddr),
     ...(seconds === undefined ? {} : { seconds }),
     ...(serverId === undefined ? {} : { serverId }),
+    ...(reason === undefined ? {} : { reason }),
   };
 }
