@@ -2,7 +2,7 @@
 
 import { beforeAll, expect, test } from "vitest";
 import { everyNth, oneOf } from "#test/kit/sweep.ts";
-import { type Lab, MEANS, TARGET, causeOf, startLab } from "./cut-off.ts";
+import { type Guest, type Lab, MEANS, TARGET, causeOf, startLab } from "./cut-off.ts";
 
 let lab: Lab;
 beforeAll(async () => {
@@ -10,12 +10,17 @@ beforeAll(async () => {
   return () => lab[Symbol.asyncDispose]();
 });
 
+/** An ARP request of the node also gives the guest its gateway's MAC. Only a reply makes that entry reachable. */
+const isConnected = async (guest: Guest) =>
+  (await lab.reaches(guest)) &&
+  (await lab.sh("ip neighbour show $GW nud reachable", guest, guest.namespace)) !== "";
+
 test.each(everyNth(9, MEANS))("$name", async (means) => {
   for (const guest of oneOf([lab.vm, lab.pod])) {
-    await expect.poll(() => lab.reaches(guest)).toBe(true);
+    await expect.poll(() => isConnected(guest)).toBe(true);
     await lab.sh(means.cut, guest);
     try {
-      expect(await lab.reaches(guest)).toBe(false);
+      expect(await isConnected(guest)).toBe(false);
       const { code, faults } = await lab.trace(guest.name, "--to", TARGET);
       expect(faults).not.toEqual([]);
       for (const { detail, inferred } of faults) {
