@@ -57,3 +57,18 @@ test("an uplink that answers no ARP request gets no reply from its router", asyn
     await lab.sh("sysctl -qw net/ipv4/conf/eth0/arp_ignore=0; ip neighbour del $ROUTER dev eth0");
   }
 });
+
+test("the node's own ARP requests do not hide that it answers none", async () => {
+  const { node, vm } = lab;
+  await expect.poll(() => lab.reaches(vm)).toBe(true);
+  const ask = `while :; do timeout 0.1 busybox arping -c 1 -I cni0 ${vm.ip}; sleep 0.05; done`;
+  await using _requests = node.namespace.spawn(["sh", "-c", ask]);
+  await lab.sh("sysctl -qw net/ipv4/conf/all/arp_ignore=8");
+  try {
+    const { faults } = await lab.trace(vm.name, "--to", TARGET);
+    expect(faults).not.toEqual([]);
+    for (const { detail } of faults) expect(detail).toContain("all/arp_ignore is 8");
+  } finally {
+    await lab.sh("sysctl -qw net/ipv4/conf/all/arp_ignore=0");
+  }
+});

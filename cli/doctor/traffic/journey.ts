@@ -2,7 +2,7 @@
 
 import { type Ip, ipFamily, ipv4ToUint } from "#core/address/address.ts";
 import type { Mark } from "./capture.ts";
-import type { Headers, IcmpError } from "./packet.ts";
+import type { IcmpError } from "./packet.ts";
 import type { Sighting, Trace, TracedRule } from "./trace.ts";
 
 /** Where a packet starts or ends. */
@@ -91,8 +91,10 @@ export const addressMarks = (type: "ip" | "arp", ip: Ip): readonly Mark[] =>
     value: ipv4ToUint(ip),
   }));
 
-function belongs(headers: Headers, flow: Flow, isReply: boolean): boolean {
+function belongs({ headers, isOutgoing }: Sighting, flow: Flow, isReply: boolean): boolean {
   if (headers.protocol !== flow.protocol) return false;
+  // In an ARP flow the guest asks. The node may ask for the guest at the same time.
+  if (flow.protocol === "arp" && isOutgoing !== isReply) return false;
   if (isReply) return headers.destinationPort === flow.port;
   return flow.isInjected === true ? headers.id === flow.port : headers.sourcePort === flow.port;
 }
@@ -103,7 +105,7 @@ export function journeyOf(
   isReply: boolean,
 ): Journey {
   const [from, to] = isReply ? [flow.to, flow.from] : [flow.from, flow.to];
-  const own = sightings.filter(({ headers }) => belongs(headers, flow, isReply));
+  const own = sightings.filter((one) => belongs(one, flow, isReply));
   const onLinks = (kind: Sighting["kind"]) =>
     own.filter(
       (one) => one.kind === kind && one.place !== bridge && !one.place.startsWith(INJECTOR),

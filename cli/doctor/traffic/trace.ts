@@ -40,6 +40,8 @@ export interface Sighting {
   readonly kind: "in" | "out" | "enter" | "pass" | "table";
   readonly place: string;
   readonly headers: Headers;
+  /** It has no input link there. ARP has no other sign of its direction, because nft does not print its addresses. */
+  readonly isOutgoing: boolean;
   /** The port for which the bridge has copied or chosen it. */
   readonly toPort?: string | undefined;
   /** The rules that matched there, and the packet's mark after them. */
@@ -109,6 +111,7 @@ export async function startTrace(options: TraceOptions): Promise<Trace> {
           kind: isLeaving ? "out" : "in",
           place: names.get(link) ?? "",
           headers,
+          isOutgoing: isLeaving,
           rules: [],
         });
       return reader.sightings;
@@ -216,7 +219,8 @@ class TraceReader {
         name === TABLE
           ? { kind: side === "pass" ? "pass" : "enter", place: `${family} ${hook}` }
           : { kind: "table", place: name ?? "" };
-      const sighting: Sighting = { ...where, headers, toPort, rules: [] };
+      const isOutgoing = !rest.includes(' iif "');
+      const sighting: Sighting = { ...where, headers, isOutgoing, toPort, rules: [] };
       this.#current.set(id, sighting);
       if (headers.destination !== LOOPBACK || headers.destinationPort !== this.#loopPort)
         this.add(sighting);
