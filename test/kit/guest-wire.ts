@@ -20,6 +20,8 @@ const RETRY_MS = 1_500;
 const TRIES = 80;
 /** The most exchanges of one boot. */
 const ROUNDS = 3;
+/** The texts of a NAK for an address that another holder has got. */
+const TAKEN = /offered to another VM|leased for another owner/;
 /** Replies are collected this often, and after so many frames of a flood, before a queue can overflow. */
 const COLLECT_MS = 10;
 const FLOOD_BATCH = 64;
@@ -49,7 +51,7 @@ export interface GuestWire extends AsyncDisposable {
 }
 
 export interface Vms extends GuestWire, Pick<VmPorts, "plug" | "unplug"> {
-  /** Runs DISCOVER to ACK and returns the address. Throws on a NAK for an offer that cannot have lapsed. */
+  /** Runs DISCOVER to ACK and returns the address. Throws on a NAK, unless the exchange was slow and another holder got the address. */
   boot(mac: Mac): Promise<string>;
 }
 
@@ -69,7 +71,7 @@ export function openVms(node: BridgeLocation): Vms {
         if (type === "ack") return ip;
         const took = Math.round(performance.now() - began);
         // Another VM may take a lapsed offer. A real client then starts over.
-        if (took >= OFFER_HOLD_SCARCE && round < ROUNDS) continue;
+        if (took >= OFFER_HOLD_SCARCE && TAKEN.test(reason ?? "") && round < ROUNDS) continue;
         throw new Error(`${mac} requested ${requested} and got a ${type} in ${took} ms: ${reason}`);
       }
     },
