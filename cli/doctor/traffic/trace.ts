@@ -40,7 +40,7 @@ export interface Sighting {
   readonly kind: "in" | "out" | "enter" | "pass" | "table";
   readonly place: string;
   readonly headers: Headers;
-  /** It has no input link there. ARP has no other sign of its direction, because nft does not print its addresses. */
+  /** The node sends the packet here. This gives an ARP packet's direction, because nft does not print ARP addresses. */
   readonly isOutgoing: boolean;
   /** The port for which the bridge has copied or chosen it. */
   readonly toPort?: string | undefined;
