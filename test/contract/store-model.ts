@@ -33,11 +33,13 @@ export function checkHistory(history: History, keys = new Keys()): void {
 function momentsOf(history: History): Moments {
   let behind = 0n;
   const moments = new Map<Event, Moment>();
-  const asked = new Set<string>();
+  const calls = new Map<string, number>();
   for (const [at, event] of history.entries()) {
-    const id = event.kind === "transaction" ? event.asked.id : "";
-    moments.set(event, { at, behind, isRepeat: asked.has(id) });
-    asked.add(id);
+    if (event.kind === "transaction")
+      calls.set(event.asked.id, (calls.get(event.asked.id) ?? 0) + 1);
+    const call = "to" in event ? event.to : event;
+    const isRepeat = call.kind === "transaction" && (calls.get(call.asked.id) ?? 0) > 1;
+    moments.set(event, { at, behind, isRepeat });
     for (const revision of revisionsIn(event)) if (revision > behind) behind = revision;
   }
   return moments;
@@ -60,9 +62,8 @@ function revisionsIn(event: Event): readonly Revision[] {
 
 /** It was right at some moment between its question and itself. */
 function checkAnswer(answer: Told, versions: readonly Version[], moments: Moments): void {
-  const { behind, isRepeat } =
-    moments.get(answer.to) ?? expect.unreachable("an answer to no question");
-  const ended = moments.get(answer)?.at ?? 0;
+  const { behind } = moments.get(answer.to) ?? expect.unreachable("an answer to no question");
+  const { at: ended, isRepeat } = moments.get(answer) ?? expect.unreachable("no moment");
   const revision = answer.kind === "listed" ? answer.page.revision : behind;
   const what = inspect(answer, { depth: 6 });
   expect(revision, `older than what was known: ${what}`).toBeGreaterThanOrEqual(behind);
@@ -88,7 +89,7 @@ function claimsOf(answer: Told, isRepeat: boolean): readonly ((entries: Entries)
   const { seen } = answer.outcome;
   return [
     (entries) =>
-      // Whoever asks again may be told what was decided before.
+      // Any call of a repeated transaction may get the refusal that another call caused.
       (isRepeat || !conditions.every((condition) => holds(condition, entries))) &&
       isDeepStrictEqual(
         seen,

@@ -9,7 +9,7 @@ import type { Asked, Call, Event, History } from "./store-history.ts";
 export interface Moment {
   readonly at: number;
   readonly behind: Revision;
-  /** It asks for a transaction that was asked for before. */
+  /** The event's transaction has been asked for more than once by now. */
   readonly isRepeat: boolean;
 }
 export type Moments = ReadonlyMap<Event, Moment>;
